@@ -4,8 +4,17 @@ from importlib import import_module
 from typing import TYPE_CHECKING
 
 from ._errors import PralineError
+from ._types import ChainOptions, ChainSummary, ForkConflict, RefreshReport
 
-__all__ = ["AsyncPralineProvider", "PralineError", "PralineProvider"]
+__all__ = [
+    "AsyncPralineProvider",
+    "ChainOptions",
+    "ChainSummary",
+    "ForkConflict",
+    "PralineError",
+    "PralineProvider",
+    "RefreshReport",
+]
 
 if TYPE_CHECKING:
     from ._provider import AsyncPralineProvider, PralineProvider

@@ -1,9 +1,9 @@
-"""A chain that lives as long as its object: the main chain of a node, or a branch."""
+"""A chain that lives as long as its object: the main chain of a node, a named chain, or a branch."""
 
 import json
 import os
 import weakref
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import cached_property
 from http.client import HTTPException
@@ -17,6 +17,7 @@ from ._connection import Connections
 from ._errors import PralineError
 from ._node import Node, running
 
+MAIN = "main"
 NODES_BEFORE_SHARING = 4
 # With no other keywords than these, a branch of an unused chain is as good as a node.
 SHAREABLE = {"account", "accounts", "balance", "base_fee", "chain_id", "gas_limit", "hardfork", "mnemonic"}
@@ -37,21 +38,76 @@ def new_chain(options: Mapping[str, Any]) -> "Chain":
 
 
 class Chain:
-    def __init__(self, node: Node, main: "Chain | None" = None, branch: Mapping[str, str] | None = None) -> None:
-        self.node = node
-        # This reference keeps the node running for its branches.
-        self._main = main
-        self.url = urljoin(node.url, urlsplit(branch["url"]).path) if branch else node.url
+    def __init__(
+        self,
+        node: Node,
+        main: "Chain | None" = None,
+        made: Mapping[str, Any] | None = None,
+        name: str = MAIN,
+        owner: "Chain | None" = None,
+    ) -> None:
+        """`made` is the result of `branch_create`. With an `owner`, whose end this chain shares, it has only a URL."""
+        self.node, self.name = node, name
+        # These references keep the node running, and a set of branches alive.
+        self._main, self._owner = main, owner
+        self.url = urljoin(node.url, urlsplit(made["url"]).path) if made else node.url
+        self.is_branch: bool = owner.is_branch if owner else made is not None
+        self._set: Mapping[str, str] = made.get("chains", {}) if made else {}
+        self._named: weakref.WeakValueDictionary[str, Chain] = weakref.WeakValueDictionary()
         # The IPC socket serves only the main chain.
-        self._connections = Connections(self.url, None if branch else node.ipc)
-        self.close = weakref.finalize(self, _end, node, self._connections, main, branch)
+        self._connections = Connections(self.url, None if made else node.ipc)
+        if owner:
+            self.close: weakref.finalize[Any, Chain] = weakref.finalize(self, self._connections.close)
+        else:
+            self.close = weakref.finalize(self, _end, node, self._connections, main and main.named(name), made)
         # The snapshots that stand for those which a revert has used up.
         self.renewed: dict[int, str] = {}
 
-    def branch(self) -> "Chain":
-        branch = Chain(self.node, self._main or self, self.call("branch_create", {"ttl": 0}))
+    def branch(self, chains: bool | Sequence[str] = False) -> "Chain":
+        options = {"ttl": 0, "chains": chains} if chains else {"ttl": 0}
+        branch = Chain(self.node, self._main or self, self.call("branch_create", options), self.name)
         branch.renewed = dict(self.renewed)
         return branch
+
+    def urls(self) -> Mapping[str, str]:
+        """Returns the URLs of the node's chains by name. A branch has only those of its set."""
+        if self._owner:
+            return self._owner.urls()
+        if self.is_branch:
+            return self._set or {self.name: self.url}
+        return {MAIN: self.url} | {chain["name"]: chain["url"] for chain in self.call("chain_list")}
+
+    def named(self, name: str) -> "Chain":
+        if name == self.name:
+            return self
+        if self._owner:
+            return self._owner.named(name)
+        chain = self._named.get(name)
+        if chain is None:
+            urls = self.urls()
+            if name not in urls:
+                place = "this branch has" if self.is_branch else "there is"
+                raise PralineError(f"{place} no chain `{name}`, only {', '.join(urls)}")
+            chain = self._named[name] = Chain(self.node, self._main or self, {"url": urls[name]}, name, self)
+        return chain
+
+    def create(self, options: Mapping[str, object]) -> None:
+        self._refuse_branch()
+        self.call("chain_create", options)
+
+    def delete(self, name: str) -> bool:
+        self._refuse_branch()
+        existed: bool = self.call("chain_delete", name)
+        (self._main or self)._named.pop(name, None)
+        return existed
+
+    def _refuse_branch(self) -> None:
+        """A chain that a branch creates or deletes would show in other tests and providers."""
+        if self.is_branch:
+            raise PralineError(
+                "this provider is a branch, so it cannot create or delete chains; "
+                "use a session's fixture, or `PralineProvider(chains=[])`"
+            )
 
     @cached_property
     def first_account(self) -> str | None:
@@ -81,5 +137,6 @@ def _end(node: Node, connections: Connections, main: Chain | None, branch: Mappi
     if main is None or branch is None:
         node.stop()
     elif node in running:
-        with suppress(ConnectionError):
+        # A deleted chain has taken its branches with it.
+        with suppress(ConnectionError, PralineError):
             main.call("branch_delete", branch["name"])

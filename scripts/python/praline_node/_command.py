@@ -21,6 +21,8 @@ def _flags(name: str, value: object) -> Iterator[str]:
     elif isinstance(value, list | tuple):
         for item in value:
             yield from _flags(name, item)
+    elif name == "networks" and isinstance(value, Mapping):
+        yield from (f"{flag}={network}={url}" for network, url in value.items())
     elif isinstance(value, bytes):
         yield f"{flag}=0x{bytes(value).hex()}"
     elif value is not None and value is not False:

@@ -51,9 +51,9 @@ def _praline_provider(praline_options: dict[str, Any]) -> Iterator[PralineProvid
 def _praline_branch(_praline_provider: PralineProvider) -> Iterator[Chain]:
     # Contracts of wider fixtures are bound to the session's provider, so that follows the test to its branch.
     main = _praline_provider._chain
-    branch = _praline_provider._chain = main.branch()
+    branch = _praline_provider._own = main.branch(chains=True)
     yield branch
-    _praline_provider._chain = main
+    _praline_provider._own = main
     branch.close()
 
 
@@ -90,6 +90,17 @@ def praline_async_w3(_praline_branch: Chain) -> AsyncWeb3[Any]:
     from ._provider import AsyncPralineProvider
 
     return AsyncWeb3(AsyncPralineProvider._on(_praline_branch))
+
+
+@pytest.fixture
+def praline_chains(_praline_branch: Chain) -> dict[str, Web3]:
+    """A `Web3` for this test's branch of each chain, by name. `main` has the chain of `praline_w3`."""
+    from web3 import Web3
+
+    from ._provider import PralineProvider
+
+    provider = PralineProvider._on(_praline_branch)
+    return {name: Web3(provider.chain(name)) for name in _praline_branch.urls()}
 
 
 @pytest.hookimpl(hookwrapper=True)
