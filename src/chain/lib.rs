@@ -17,6 +17,9 @@ pub use praline_chain_core::{
     state, tokens, transaction, view, work,
 };
 
+#[doc(hidden)]
+pub use praline_chain_core::{catalogue, refresh};
+
 #[cfg(feature = "disk")]
 pub use praline_chain_core::disk;
 #[cfg(feature = "test-utils")]
@@ -46,6 +49,9 @@ pub mod archive {
         },
         audit,
     };
+
+    #[doc(hidden)]
+    pub use praline_chain_core::archive::{Nest, NestedStore};
 }
 
 /// Chains as JSON in anvil's format.

@@ -1,7 +1,11 @@
-//! Praline's own methods, typed. [`ClusterApiClient`], [`MockApiClient`] and [`CoverageApiClient`] extend every
+//! Praline's own methods, typed. [`ClusterApiClient`], [`ChainApiClient`], [`MockApiClient`] and [`CoverageApiClient`] extend every
 //! jsonrpsee client.
 //!
 //! Members are named as in [`Member::name`]. Faults need `--allow-faults`, and end after `seconds`.
+
+mod chains;
+
+pub use chains::{ChainApiClient, ChainInfo, ChainOptions, CreatedChain};
 
 use alloy::primitives::{Address, B256, Bytes};
 use jsonrpsee::proc_macros::rpc;

@@ -4,6 +4,7 @@ use crate::{
     CertificateError, EventHook,
     branch::{BranchError, BranchPoint},
     certificate::Certificate,
+    chains::Chains,
     fork::source::{ForkTarget, Upstream, UpstreamError},
     observer::Observer,
     peers::Peers,
@@ -17,6 +18,7 @@ use praline_chain::{
     command::{Command, EntryInfo, Extension, Outcome, Write},
     facts::FactKey,
     pruning::KeepHistory,
+    refresh::Refreshed,
 };
 use praline_types::{LogIndex, MemberId, MemberStatus, RequestId, Role, Term};
 use std::{
@@ -293,6 +295,20 @@ pub trait Backend: Send + Sync + fmt::Debug + 'static {
     /// Returns the other members; `None` for a single node and a branch.
     fn peers(&self) -> Option<Peers> {
         None
+    }
+    /// Returns the named chains, if this is the main chain of a member that serves them.
+    #[doc(hidden)]
+    fn chains(&self) -> Option<Chains> {
+        None
+    }
+    /// Moves a fork to a newer block, by default the newest one, and keeps its changes. A dry run only reports.
+    #[doc(hidden)]
+    fn refresh(
+        &self,
+        _block: Option<String>,
+        _is_dry: bool,
+    ) -> BoxFuture<'_, Result<Refreshed, WriteError>> {
+        Box::pin(async { Err(UpstreamError::NoUrl.into()) })
     }
     /// Returns what an operator should look at, such as a wrong clock.
     fn warnings(&self) -> Vec<String> {

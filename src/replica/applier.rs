@@ -19,11 +19,14 @@ use praline_consensus::{
     Application, ApplicationError, AppliedState, CheckpointWork, SnapshotSource,
 };
 use praline_types::{
-    LogPosition, Payload,
+    LogPosition, Payload, Term,
     failpoint::{self, Failpoint},
     task::{block_in_place, block_in_place_if},
 };
-use std::{fmt, sync::Arc};
+use std::{
+    fmt,
+    sync::{Arc, atomic::Ordering},
+};
 
 /// The size above which hashing and decoding take some milliseconds.
 const LONG_BYTES: usize = 1 << 20;
@@ -56,6 +59,13 @@ impl Applier {
 
     fn run(&self, payload: &Payload, at: LogPosition) -> Result<Applied, ApplicationError> {
         let chain = self.shared.head();
+        if let (Some((number, entry)), Some(chains)) =
+            (Envelope::named_in(&payload.0), &self.shared.chains)
+        {
+            self.shared.passed_on.store(at.index, Ordering::SeqCst);
+            chains.apply(&self.shared, (number, payload.0.slice_ref(entry)), at.term)?;
+            return Ok(chain.skip());
+        }
         let mut applied = if let Some(built) = self.shared.take_built(payload) {
             let Built {
                 digest,
@@ -91,6 +101,12 @@ impl Applier {
                 _ if applied.skipped => {}
                 Some(Extension::Traces(traces)) => history.add_traces(traces),
                 Some(Extension::Chaos(step)) => self.shared.chaos_urls.applied(step),
+                Some(Extension::Catalogue(change)) => {
+                    let chains = self.shared.chains.as_ref();
+                    chains
+                        .map_or(Ok(()), |chains| chains.follow(change, at.index))
+                        .map_err(fatal)?;
+                }
                 _ => {}
             }
             applied
@@ -105,10 +121,31 @@ impl Applier {
         Ok(applied)
     }
 
+    /// Applies an entry of a named chain. Only one with an effect counts, so that a repeated entry changes nothing.
+    pub(super) fn apply_named(
+        &mut self,
+        payload: &Payload,
+        term: Term,
+    ) -> Result<(), ApplicationError> {
+        let index = self.stored.position.map_or(0, |last| last.index) + 1;
+        let at = LogPosition { term, index };
+        let applied = self.run(payload, at)?;
+        if applied.skipped {
+            return Ok(());
+        }
+        self.publish(applied, Some(payload), at, &[])
+    }
+
     /// Checks that the entry's leader had the same chain as this node. An entry that was built on another chain is
     /// skipped, which is safe only if all members skip it.
     fn check_history(&self, entry: &Entry) -> Result<(), ApplicationError> {
         let leader = entry.applied.as_ref();
+        if self.shared.is_named && leader.map(|leader| leader.index) > self.shared.applied.applied()
+        {
+            return Err(fatal(
+                "this node lacks earlier entries, so its store is damaged; if a majority of the other members runs, remove its data directory",
+            ));
+        }
         leader.map_or(Ok(()), |leader| {
             self.shared.check_history(leader).map_err(fatal)
         })
@@ -143,13 +180,11 @@ impl Applier {
             chain: chain.clone(),
             stored: self.stored.clone(),
             positions: positions.clone(),
+            chains: self.shared.chains.clone(),
         };
         let horizon = self.shared.archive.horizon();
-        let removes_pruned = (changes.revert).is_some_and(|point| {
-            horizon
-                .check_blocks(point.block_number + 1, u64::MAX)
-                .is_err()
-        });
+        let is_pruned = |first| horizon.check_blocks(first, u64::MAX).is_err();
+        let removes_pruned = (changes.revert).is_some_and(|to| is_pruned(to.block_number + 1));
         let publishing = self.shared.publishing.lock();
         let removed = self
             .shared
@@ -195,6 +230,28 @@ impl Applier {
 }
 
 impl Applier {
+    /// Continues with the chain of a peer's snapshot, which was announced as `stored`.
+    fn take_over(
+        &mut self,
+        stored: &AppliedState,
+        copy: &dyn SnapshotSource,
+    ) -> Result<(), ApplicationError> {
+        self.replace(copy)?;
+        let (chain, in_copy, positions) = load(&self.spec, &self.shared)?
+            .ok_or_else(|| ApplicationError("the peer's snapshot has no chain".to_owned()))?;
+        if in_copy.position != stored.position {
+            return Err(ApplicationError(format!(
+                "the peer's snapshot ends at {:?}, not at {:?} as announced",
+                in_copy.position, stored.position
+            )));
+        }
+        self.stored = in_copy;
+        if !failpoint::is_enabled(Failpoint::SnapshotLeavesOldHead) {
+            self.shared.set_head(Arc::new(chain), positions);
+        }
+        Ok(())
+    }
+
     /// Installs a snapshot if its chain continues this node's. Otherwise nothing changes, because this node may be the
     /// only one with some acknowledged writes.
     fn replace(&self, copy: &dyn SnapshotSource) -> Result<(), ApplicationError> {
@@ -273,22 +330,14 @@ impl Application for Applier {
         stored: AppliedState,
         snapshot: Arc<dyn SnapshotSource>,
     ) -> Result<(), ApplicationError> {
-        let _publishing = self.shared.publishing.lock();
-        let (chain, in_copy, positions) = block_in_place(|| {
-            self.replace(&*snapshot)?;
-            load(&self.spec, &self.shared)
-        })?
-        .ok_or_else(|| ApplicationError("the peer's snapshot has no chain".to_owned()))?;
-        if in_copy.position != stored.position {
-            return Err(ApplicationError(format!(
-                "the peer's snapshot ends at {:?}, not at {:?} as announced",
-                in_copy.position, stored.position
-            )));
-        }
-        self.stored = in_copy;
-        if !failpoint::is_enabled(Failpoint::SnapshotLeavesOldHead) {
-            self.shared.set_head(Arc::new(chain), positions);
-        }
+        let shared = Arc::clone(&self.shared);
+        let _publishing = shared.publishing.lock();
+        block_in_place(|| match &shared.chains {
+            Some(chains) => chains
+                .replacing(&shared.archive, || self.take_over(&stored, &*snapshot))
+                .map_err(fatal)?,
+            None => self.take_over(&stored, &*snapshot),
+        })?;
         if let Some(position) = stored.position {
             if let Some(listener) = self.shared.listener() {
                 listener.replaced(position.index);

@@ -16,10 +16,11 @@ use super::{
     environment::Environment,
     router::Router,
     shared::Shared,
-    start::Prepared,
+    start::{Beside, Prepared},
     transfer::snapshot::StoredChain,
 };
 use log::BranchLog;
+use parking_lot::MutexGuard;
 use praline_chain::{
     Chain, Positions, RewindError,
     archive::{Archive, StoreError},
@@ -73,6 +74,35 @@ pub struct BranchPoint {
     pub(super) main: Arc<Router>,
     /// The memory that it shares with branches.
     pub(super) parts: memory::Parts,
+}
+
+impl Replica {
+    /// Returns the chain as applied here; `None` while the applier changes it.
+    pub(crate) fn try_point(&self) -> Result<Option<BranchPoint>, StoreError> {
+        let unchanged = self.0.shared.publishing.try_lock();
+        unchanged
+            .map(|unchanged| self.point(&unchanged))
+            .transpose()
+    }
+
+    /// Does the same under the lock of the applier.
+    pub(crate) fn point(&self, unchanged: &MutexGuard<'_, ()>) -> Result<BranchPoint, StoreError> {
+        let inner = &self.0;
+        let (chain, positions, archive) = inner.shared.copy(unchanged)?;
+        let mut config = inner.config.clone();
+        config.members.retain(|id, _| *id == inner.config.id);
+        let (main, branch) = (inner.router.main.clone(), inner.shared.branch.as_ref());
+        Ok(BranchPoint {
+            chain: Arc::new(chain.without_chaos()),
+            positions,
+            archive: Arc::new(archive),
+            config,
+            main: main.unwrap_or_else(|| Arc::new(inner.router.clone())),
+            parts: branch
+                .map(|branch| branch.account.lend())
+                .unwrap_or_default(),
+        })
+    }
 }
 
 impl BranchPoint {
@@ -140,8 +170,8 @@ impl BranchPoint {
             node: Arc::clone(&self.main.environment),
             stopped_at_ms: None,
         });
-        let (config, main) = (self.config.clone(), Arc::clone(&self.main));
-        let replica = prepared.start_beside(config, Arc::new(log), &environment, Some(main));
+        let (config, beside) = (self.config.clone(), Beside::Branch(&self.main));
+        let replica = prepared.start_beside(config, Arc::new(log), &environment, beside);
         Ok((replica, handle))
     }
 
@@ -151,11 +181,7 @@ impl BranchPoint {
         block_in_place(|| {
             let (chain, changes) = self.chain.rewound(depth, &*self.archive)?;
             let (chain, archive) = (Arc::new(chain), self.archive.branch()?);
-            let checkpoint = StoredChain {
-                chain: Arc::clone(&chain),
-                stored: AppliedState::default(),
-                positions: self.positions.clone(),
-            };
+            let checkpoint = StoredChain::unapplied(Arc::clone(&chain), self.positions.clone());
             archive.append(&changes, chain.state(), Arc::new(checkpoint))?;
             Ok(Self {
                 chain,

@@ -14,6 +14,8 @@ mod applier;
 pub mod assemble;
 pub mod branch;
 pub mod certificate;
+#[doc(hidden)]
+pub mod chains;
 pub mod chaos;
 mod contact;
 pub mod environment;

@@ -81,6 +81,8 @@ pub(super) enum Request {
     },
     /// Passes a message to the member's server. Versions up to 0.3.0 refuse it.
     Server(Bytes),
+    /// Passes a request to the named chain with a number. Versions up to 0.3.0 refuse it.
+    Chain(u64, Bytes),
 }
 
 impl Request {

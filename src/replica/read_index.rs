@@ -22,7 +22,10 @@ use praline_types::{
     LogIndex,
     failpoint::{self, Failpoint},
 };
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{Arc, atomic::Ordering},
+    time::Duration,
+};
 use tokio::sync::mpsc;
 
 /// The number of reads that may wait for the next request. RPC has lower limits.
@@ -211,7 +214,11 @@ impl Task {
 pub(super) fn by_lease(log: &dyn ReplicatedLog, shared: &Shared) -> Option<LogIndex> {
     let index = log.read_index_by_lease()?;
     let seen = shared.last_point().map(|point| point.index);
-    Some(index.max(seen.unwrap_or_default()))
+    Some(
+        index
+            .max(seen.unwrap_or_default())
+            .max(shared.passed_on.load(Ordering::SeqCst)),
+    )
 }
 
 /// Returns the read index and the leader's chain, from this node if it leads, and otherwise from the leader.

@@ -1,11 +1,11 @@
 //! Holds the state that the applier writes and all other parts read.
 
 use crate::{
-    api::ChainEvent, branch::BranchHandle, contact::Contact, peers::Listener,
+    api::ChainEvent, branch::BranchHandle, chains::ChainSet, contact::Contact, peers::Listener,
     router::pending_requests::PendingRequests,
 };
 use alloy::primitives::B256;
-use parking_lot::{Mutex, RwLock, RwLockReadGuard};
+use parking_lot::{Mutex, MutexGuard, RwLock, RwLockReadGuard};
 use praline_chain::{
     AdvancedChain, BuiltBlock, Chain, ChainPoint, Difference, Divergence, Positions,
     archive::{Archive, StoreError},
@@ -22,7 +22,7 @@ use std::{
     fmt,
     sync::{
         Arc, OnceLock, Weak,
-        atomic::{AtomicBool, Ordering},
+        atomic::{AtomicBool, AtomicU64, Ordering},
     },
 };
 
@@ -81,8 +81,16 @@ pub(super) struct Shared {
     pub(super) applied: Progress,
     pub(super) events: EventSink,
     pub(super) hooks: Arc<RwLock<Vec<EventHook>>>,
-    /// `None` for the main chain.
+    /// `None` for a replicated chain.
     pub(super) branch: Option<BranchHandle>,
+    /// The named chains, if this is the main chain.
+    pub(super) chains: Option<Arc<ChainSet>>,
+    /// Whether this is a named chain. Its outage is its end in this member's memory.
+    pub(super) is_named: bool,
+    /// Whether it sleeps without clients, and later mines the blocks that it has missed.
+    pub(super) may_sleep: AtomicBool,
+    /// The last entry of a named chain that the main chain has passed on. Clients see it before the main chain does.
+    pub(super) passed_on: AtomicU64,
     outage: Mutex<Option<String>>,
     /// Whether a fork, an import or a dump initializes the chain, so that interval mining is paused.
     is_initializing: AtomicBool,
@@ -141,6 +149,10 @@ impl Shared {
             }),
             hooks,
             branch: None,
+            chains: None,
+            is_named: false,
+            may_sleep: AtomicBool::new(false),
+            passed_on: AtomicU64::new(0),
             outage: Mutex::default(),
             is_initializing: AtomicBool::new(false),
             after_reset: OnceLock::new(),
@@ -197,14 +209,14 @@ impl Shared {
         self.head.read()
     }
 
-    /// Returns the head, its positions, and a branch of the archive that ends at that head; `None` while the applier
-    /// changes them.
-    pub(super) fn try_copy(&self) -> Result<Option<(Arc<Chain>, Positions, Archive)>, StoreError> {
-        let Some(_unchanged) = self.publishing.try_lock() else {
-            return Ok(None);
-        };
+    /// Returns the head, its positions, and a branch of the archive that ends at that head, under the lock of
+    /// [`Self::publishing`].
+    pub(super) fn copy(
+        &self,
+        _unchanged: &MutexGuard<'_, ()>,
+    ) -> Result<(Arc<Chain>, Positions, Archive), StoreError> {
         let Applied { chain, positions } = self.applied().clone();
-        Ok(Some((chain, positions, self.archive.branch()?)))
+        Ok((chain, positions, self.archive.branch()?))
     }
 
     /// Wakes those who wait for an entry that the head includes.
@@ -228,7 +240,11 @@ impl Shared {
     /// Sets the chain. Only the applier calls this.
     pub(super) fn set_head(&self, chain: Arc<Chain>, positions: Positions) {
         let mut head = self.head.write();
+        let is_listed_anew = !Arc::ptr_eq(chain.catalogue(), head.chain.catalogue());
         *head = Applied { chain, positions };
+        if let Some(chains) = self.chains.as_ref().filter(|_| is_listed_anew) {
+            chains.changed.notify_one();
+        }
     }
 
     /// Returns whether this chain is not known to differ from the leader's. Unlike a check, this reports nothing.

@@ -8,17 +8,18 @@ use crate::{
         Certificate,
         collect::{CertificateError, CertifierContext, Sign},
     },
+    chains::{ChainSet, Chains},
     contact::Contact,
     environment::Environment,
     fork::{
-        fetcher::{Fetcher, Fetches, Pooled},
+        fetcher::Fetcher,
         source::{ForkTarget, Upstream, UpstreamError},
     },
     log::{LogStatus, ReplicatedLog},
     members::Members,
     peers::Peers,
     producer::{self, MissingLists},
-    read_index::ReadIndex,
+    read_index::{ReadIndex, unavailable},
     router::{FORWARDED_TOTAL_MAX, Router},
     shared::{EventHook, EventSink, Shared},
     transfer::snapshot::{StartError, StoredChain, load},
@@ -31,6 +32,7 @@ use praline_chain::{
     block::BlockRecord,
     command::{Cheat, Command, Extension, Outcome, Write},
     facts::FactKey,
+    refresh::Refreshed,
     spec::ChainSpec,
 };
 use praline_consensus::{AppliedState, MemberChange, Membership, MembershipError};
@@ -82,26 +84,44 @@ pub fn prepare(
     archive: Arc<Archive>,
     events: EventSink,
 ) -> Result<Prepared, StartError> {
-    let (chain, stored, positions) = if let Some(loaded) = load(&spec, &archive)? {
-        loaded
-    } else {
-        let (chain, changes) = Chain::genesis(spec.clone());
-        let chain = Arc::new(chain);
-        let checkpoint = StoredChain {
-            chain: chain.clone(),
-            stored: AppliedState::default(),
-            positions: Positions::default(),
-        };
-        archive.append(&changes, chain.state(), Arc::new(checkpoint))?;
-        let chain = (*chain).clone();
-        (chain, AppliedState::default(), Positions::default())
-    };
-    let shared = Arc::new(Shared::new(chain, positions, archive, events));
+    let chains = ChainSet::new(&archive, Arc::clone(&spec));
+    let (shared, stored) = load_or_begin(&spec, archive, events, Some(chains))?;
     Ok(Prepared {
-        shared,
+        shared: Arc::new(shared),
         spec,
         stored,
     })
+}
+
+/// Does the same for any replicated chain. The main chain has `chains`.
+pub(super) fn load_or_begin(
+    spec: &Arc<ChainSpec>,
+    archive: Arc<Archive>,
+    events: EventSink,
+    chains: Option<Arc<ChainSet>>,
+) -> Result<(Shared, AppliedState), StartError> {
+    let (chain, stored, positions) = if let Some(loaded) = load(spec, &archive)? {
+        loaded
+    } else {
+        let (chain, changes) = Chain::genesis(Arc::clone(spec));
+        let checkpoint = StoredChain::unapplied(Arc::new(chain.clone()), Positions::default());
+        archive.append(&changes, chain.state(), Arc::new(checkpoint))?;
+        (chain, AppliedState::default(), Positions::default())
+    };
+    let mut shared = Shared::new(chain, positions, archive, events);
+    shared.chains = chains;
+    Ok((shared, stored))
+}
+
+/// The chain beside which another one runs, by its router.
+#[derive(Clone, Copy)]
+pub(super) enum Beside<'a> {
+    /// None: this is the main chain.
+    Nothing,
+    /// This is a branch, which fetches facts through that chain.
+    Branch(&'a Arc<Router>),
+    /// This is a named chain, whose reads wait for that chain.
+    Named(&'a Router),
 }
 
 impl Prepared {
@@ -132,18 +152,23 @@ impl Prepared {
         log: Arc<dyn ReplicatedLog>,
         environment: &Arc<dyn Environment>,
     ) -> Replica {
-        self.start_beside(config, log, environment, None)
+        self.start_beside(config, log, environment, Beside::Nothing)
     }
 
-    /// Starts the main chain, or a branch beside `main`.
+    /// Starts the main chain, or another one beside it.
     pub(super) fn start_beside(
         self,
         config: ReplicaConfig,
         log: Arc<dyn ReplicatedLog>,
         environment: &Arc<dyn Environment>,
-        main: Option<Arc<Router>>,
+        beside: Beside<'_>,
     ) -> Replica {
         let shared = self.shared;
+        let (main, cluster) = match beside {
+            Beside::Nothing => (None, None),
+            Beside::Branch(main) => (Some(Arc::clone(main)), None),
+            Beside::Named(main) => (None, Some(main)),
+        };
         let members = Members {
             log: log.clone(),
             environment: environment.clone(),
@@ -155,7 +180,7 @@ impl Prepared {
             },
         };
         let mut environment = Arc::clone(environment);
-        if config.members.len() > 1 {
+        if config.members.len() > 1 && cluster.is_none() {
             let contact;
             (contact, environment) = Contact::start(members.clone());
             shared.contact.get_or_init(|| contact);
@@ -163,31 +188,18 @@ impl Prepared {
         let environment = &environment;
         let (submissions, missing) =
             producer::start(log.clone(), environment, shared.clone(), &config);
-        let read_index = ReadIndex::start(
-            log.clone(),
-            environment,
-            shared.clone(),
-            members.clone(),
-            config.timeout_ms,
-        );
-        // A branch reaches the upstream network as the main chain does, also through other members.
-        let network = main.as_ref().map(|main| &main.fetcher);
-        let fetcher = Fetcher {
-            own: network
-                .map(|fetcher| fetcher.own.clone())
-                .unwrap_or_default(),
-            log: network.map_or(&log, |fetcher| &fetcher.log).clone(),
-            shared: shared.clone(),
-            responses: network
-                .map(|fetcher| fetcher.responses.clone())
-                .unwrap_or_default(),
-            last_server: network
-                .map(|fetcher| fetcher.last_server.clone())
-                .unwrap_or_default(),
-            environment: environment.clone(),
-            fetches: Fetches::default(),
-            pooled: Pooled::default(),
+        let own = || {
+            ReadIndex::start(
+                log.clone(),
+                environment,
+                shared.clone(),
+                members.clone(),
+                config.timeout_ms,
+            )
         };
+        let read_index = cluster.map_or_else(own, |main| main.read_index.clone());
+        let parent = main.as_ref().map(|main| &main.fetcher);
+        let fetcher = Fetcher::new(parent, &log, shared.clone(), environment.clone());
         let router = Router {
             fetcher,
             log: log.clone(),
@@ -199,7 +211,10 @@ impl Prepared {
             timeout_ms: config.timeout_ms,
             limits: Arc::clone(&config.limits),
             certifier: Arc::default(),
-            forwarded: ByteBudget::new(FORWARDED_TOTAL_MAX),
+            forwarded: cluster.map_or_else(
+                || ByteBudget::new(FORWARDED_TOTAL_MAX),
+                |main| main.forwarded.clone(),
+            ),
             main,
         };
         let inner = Arc::new(Inner {
@@ -252,17 +267,25 @@ async fn request_facts(weak: Weak<Inner>, mut missing: MissingLists) {
 
 /// A running member: its chain, its log and its interface.
 #[derive(Clone, Debug)]
-pub struct Replica(Arc<Inner>);
+pub struct Replica(pub(super) Arc<Inner>);
 
 #[derive(Debug)]
-struct Inner {
-    config: ReplicaConfig,
+pub(super) struct Inner {
+    pub(super) config: ReplicaConfig,
     members: Members,
-    log: Arc<dyn ReplicatedLog>,
-    environment: Arc<dyn Environment>,
-    shared: Arc<Shared>,
+    pub(super) log: Arc<dyn ReplicatedLog>,
+    pub(super) environment: Arc<dyn Environment>,
+    pub(super) shared: Arc<Shared>,
     read_index: ReadIndex,
-    router: Router,
+    pub(super) router: Router,
+}
+
+impl Drop for Inner {
+    fn drop(&mut self) {
+        if let Some(chains) = &self.shared.chains {
+            chains.stop();
+        }
+    }
 }
 
 impl Replica {
@@ -385,7 +408,7 @@ impl ReplicaConfig {
 /// The pause before the facts of pooled transactions are requested again.
 const FACTS_PAUSE: Duration = Duration::from_secs(1);
 /// The pause before the chain is copied again, if the applier was changing it.
-const COPY_PAUSE: Duration = Duration::from_millis(1);
+pub(super) const COPY_PAUSE: Duration = Duration::from_millis(1);
 /// The age up to which a majority's confirmation allows writes. Heartbeats are much more frequent.
 const CONFIRMED_WITHIN: Duration = Duration::from_secs(1);
 
@@ -477,7 +500,11 @@ impl Backend for Replica {
                 self.0.read_index.wait().await?;
                 self.0.router.after_chaos().await;
             }
-            Ok(self.0.shared.head())
+            let shared = &self.0.shared;
+            if shared.is_named && shared.outage().is_some() {
+                return Err(unavailable(&*self.0.log, shared, false).into());
+            }
+            Ok(shared.head())
         })
     }
 
@@ -590,30 +617,27 @@ impl Backend for Replica {
     }
 
     fn branch_point(&self) -> BoxFuture<'_, Result<BranchPoint, BranchError>> {
-        let inner = &self.0;
         Box::pin(async move {
             self.read().await?;
-            let (chain, positions, archive) = loop {
-                if let Some(copy) = inner.shared.try_copy()? {
-                    break copy;
+            loop {
+                if let Some(point) = self.try_point()? {
+                    return Ok(point);
                 }
-                inner.environment.sleep(COPY_PAUSE).await;
-            };
-            let mut config = inner.config.clone();
-            config.members.retain(|id, _| *id == inner.config.id);
-            let main = inner.router.main.clone();
-            let branch = inner.shared.branch.as_ref();
-            Ok(BranchPoint {
-                chain: Arc::new(chain.without_chaos()),
-                positions,
-                archive: Arc::new(archive),
-                config,
-                main: main.unwrap_or_else(|| Arc::new(inner.router.clone())),
-                parts: branch
-                    .map(|branch| branch.account.lend())
-                    .unwrap_or_default(),
-            })
+                self.0.environment.sleep(COPY_PAUSE).await;
+            }
         })
+    }
+
+    fn chains(&self) -> Option<Chains> {
+        Chains::of(self)
+    }
+
+    fn refresh(
+        &self,
+        block: Option<String>,
+        is_dry: bool,
+    ) -> BoxFuture<'_, Result<Refreshed, WriteError>> {
+        Box::pin(self.0.router.refresh(block, is_dry))
     }
 
     fn observe(&self, observer: Weak<dyn crate::observer::Observer>) {

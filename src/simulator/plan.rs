@@ -15,6 +15,8 @@ pub(super) const KEYS: u64 = 3;
 pub(super) const ACCOUNTS: u64 = 3;
 /// The size of the largest cluster.
 pub(super) const NODES_MAX: u64 = 7;
+/// The first seed whose runs have named chains.
+pub(super) const FIRST_SEED_WITH_CHAINS: u64 = 1_000_000;
 /// The number of cheats.
 pub(super) const CHEATS: u64 = 35;
 // The numbers of some cheats; `workload::writes` has all of them.
@@ -206,6 +208,7 @@ pub(super) enum Trial {
 
 /// The config of the cluster and its environment.
 #[derive(Clone, Debug)]
+#[allow(clippy::struct_excessive_bools)] // independent switches
 pub(super) struct ClusterConfig {
     pub(super) nodes: u64,
     pub(super) links: LinkConditions,
@@ -231,6 +234,8 @@ pub(super) struct ClusterConfig {
     pub(super) kept_blocks: Option<u64>,
     /// The time that they keep instead.
     pub(super) kept_seconds: Option<u64>,
+    /// Whether clients use named chains, too.
+    pub(super) has_chains: bool,
 }
 
 /// Returns three nodes with a fast network and fast disks.
@@ -259,6 +264,7 @@ impl Default for ClusterConfig {
             is_amsterdam: false,
             kept_blocks: None,
             kept_seconds: None,
+            has_chains: false,
         }
     }
 }

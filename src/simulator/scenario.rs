@@ -6,7 +6,7 @@ use crate::{
     checks::{convergence::check_healthy, history::Reply, responses},
     newest_blocks::NewestBlocks,
     plan::{ACCOUNTS, ClusterConfig, Operation, RunPlan, Step, Trial},
-    workload::contracts,
+    workload::{chains::ChainClients, contracts},
     world::{
         cluster::{Cluster, EndedCluster},
         executor::{self, Timer},
@@ -83,6 +83,7 @@ pub(super) async fn scenario(plan: RunPlan, ended: Rc<RefCell<Option<Cluster>>>)
         timeout_ms: plan.config.timeout_ms,
         kept_blocks: plan.config.kept_blocks,
         kept_seconds: plan.config.kept_seconds,
+        has_chains: plan.config.has_chains,
         newest: NewestBlocks::default(),
     };
     let foreign = match plan.config.foreign_writes {
@@ -92,6 +93,10 @@ pub(super) async fn scenario(plan: RunPlan, ended: Rc<RefCell<Option<Cluster>>>)
     let cluster = Cluster::new(&plan.config, common, foreign);
     *ended.borrow_mut() = Some(cluster.clone());
     let begin = executor::now();
+    let chains = plan.config.has_chains.then(ChainClients::default);
+    if let Some(chains) = &chains {
+        executor::spawn(chains.clone().run(cluster.clone()));
+    }
     for (at, step) in &plan.steps {
         Timer::at(begin + *at).await;
         if cluster.violation().is_some() {
@@ -111,13 +116,17 @@ pub(super) async fn scenario(plan: RunPlan, ended: Rc<RefCell<Option<Cluster>>>)
     }
     cluster.heal(&plan.config);
     executor::record_event("healing", &[], String::new);
-    if let Err(problem) = check(&cluster, &plan.config).await {
+    if let Err(problem) = check(&cluster, &plan.config, chains.as_ref()).await {
         cluster.invariants.violated(problem);
     }
 }
 
 /// Checks the healed cluster, and again after each trial.
-async fn check(cluster: &Cluster, config: &ClusterConfig) -> Result<(), String> {
+async fn check(
+    cluster: &Cluster,
+    config: &ClusterConfig,
+    chains: Option<&ChainClients>,
+) -> Result<(), String> {
     check_healthy(cluster).await?;
     // This trial loses a part of the history, so it comes last.
     let (last, others): (Vec<Trial>, Vec<Trial>) = config
@@ -126,6 +135,9 @@ async fn check(cluster: &Cluster, config: &ClusterConfig) -> Result<(), String> 
         .partition(|trial| matches!(trial, Trial::OldMajority(_)));
     for trial in others {
         cluster.run_trial(trial).await?;
+    }
+    if let Some(chains) = chains {
+        chains.check(cluster).await?;
     }
     let checked = {
         let log = cluster.invariants.log();

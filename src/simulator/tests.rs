@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, clippy::print_stdout)]
 
 mod bootstrap;
+mod chains;
 mod conditions;
 mod failpoints;
 mod leaders;

@@ -25,7 +25,7 @@ use std::{collections::BTreeSet, sync::atomic::Ordering};
 const REMEDIES: [(&[&str], &str); 2] = [
     (
         NO_STATE,
-        "it keeps the state of new blocks alone: fork a newer block, or use the URL of an archive node",
+        "it keeps the state of new blocks alone: move the fork to a newer block with `praline fork refresh`, which keeps your changes, or use the URL of an archive node",
     ),
     (
         NO_BLOCK,

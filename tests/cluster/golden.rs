@@ -23,6 +23,7 @@
 //! The tests named `…upgraded…` need the same variable, which may list several programs as `PATH` does; without it they
 //! count as skipped.
 
+mod chains;
 mod fork;
 mod formats;
 mod identity;

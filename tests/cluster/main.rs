@@ -15,6 +15,7 @@ mod rpc;
 mod security;
 mod storage;
 
+mod chains;
 mod fork;
 mod golden;
 mod model;

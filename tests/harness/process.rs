@@ -167,6 +167,12 @@ impl Program {
         );
     }
 
+    /// Returns the id of the process.
+    #[cfg(target_os = "linux")]
+    pub(crate) fn id(&self) -> u32 {
+        self.child.id().unwrap()
+    }
+
     /// Sends a signal by name (`KILL`, `TERM`, `INT`, `STOP`, `CONT`).
     pub(crate) fn signal(&self, name: &str) {
         let Some(pid) = self.child.id() else { return };

@@ -48,7 +48,7 @@ pub(crate) async fn alone_with(through: &[String], dir: &Path, flags: &[&str]) -
 /// A process, with a connection to each of its nodes.
 #[derive(Debug)]
 pub(crate) struct Running {
-    program: Program,
+    pub(crate) program: Program,
     pub(crate) nodes: Vec<Connection>,
     pub(crate) port: u16,
 }

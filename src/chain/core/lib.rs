@@ -82,6 +82,8 @@ pub use replication::{
     positions::{ChainPoint, Difference, Positions},
     session, startup, tokens,
 };
+#[doc(hidden)]
+pub use {fork::refresh, replication::catalogue};
 
 /// A whole chain at one point of the log, as a persistent value.
 #[derive(Clone, Debug)]

@@ -115,9 +115,8 @@ impl<RT: AsyncRuntime> Consensus<RT> {
     where
         L: RaftLogStorage<TypeConfig<RT>>,
     {
-        let engine = parts.engine()?;
+        let (engine, identity) = (parts.engine()?, Identity::new(Arc::clone(&parts.cluster)));
         let (failure, progress) = (Failure::default(), Progress::default());
-        let identity = Identity::new(Arc::clone(&parts.cluster));
         let stored = parts.application.applied_state();
         let (applied, ends) = compaction::Parts::new(parts.config.checkpoint_every_bytes);
         let machine = StateMachine::new(
@@ -146,9 +145,8 @@ impl<RT: AsyncRuntime> Consensus<RT> {
             election: None.into(),
         });
         let term = supported_term(&mut log).await?;
-        let raft = Raft::new(parts.id, Arc::new(engine), peers, log, machine)
-            .await
-            .map_err(|fatal| storage_failure(&failure, &fatal))?;
+        let raft = Raft::new(parts.id, Arc::new(engine), peers, log, machine).await;
+        let raft = raft.map_err(|fatal| storage_failure(&failure, &fatal))?;
         let is_complete = prior == PriorState::Complete;
         let earlier_lease = lease.duration().filter(|_| parts.members.len() > 1);
         let votes = is_complete && earlier_lease.is_none();

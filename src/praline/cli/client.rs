@@ -72,13 +72,17 @@ impl CallError {
         }
     }
 
-    /// Explains a status whose body says nothing useful.
-    fn of_status(status: StatusCode) -> Self {
+    /// Explains a status, in the node's own words if the body has them. A proxy responds with a page.
+    fn of_status(status: StatusCode, body: &[u8]) -> Self {
+        let json = serde_json::from_slice::<Value>(body).unwrap_or_default();
+        let said = json["error"]["message"].as_str().map(hide);
         let message = match status.as_u16() {
             300..=399 => "it redirects; name the final URL, which may begin with https://",
             401 => "it needs a valid token, as in http://HOST:PORT/t/TOKEN",
             502..=504 => "the node is not ready, or its proxy does not reach it",
-            _ => "it does not serve this client at this path",
+            _ => said
+                .as_deref()
+                .unwrap_or("it does not serve this client at this path"),
         };
         Self::Refused {
             status: status.as_u16(),
@@ -157,8 +161,10 @@ impl Node {
             let request = self.http.post(self.url.clone()).body(message.to_string());
             let request = request.header(CONTENT_TYPE, "application/json");
             let response = request.send().await?;
-            if !response.status().is_success() {
-                return Err(CallError::of_status(response.status()));
+            let status = response.status();
+            if !status.is_success() {
+                let body = body(response, ERROR_BODY_BYTES_MAX).await;
+                return Err(CallError::of_status(status, &body.unwrap_or_default()));
             }
             body(response, MESSAGE_BYTES_MAX).await
         };
@@ -280,11 +286,12 @@ pub(super) async fn download(url: &str, page: &str) -> Result<Response, CallErro
     if status.is_success() {
         return Ok(response);
     }
-    let text = body(response, ERROR_BODY_BYTES_MAX).await;
-    let text = hide(String::from_utf8_lossy(&text.unwrap_or_default()).trim());
-    // A proxy responds with a page, and the check of a token with JSON-RPC.
+    let body = body(response, ERROR_BODY_BYTES_MAX)
+        .await
+        .unwrap_or_default();
+    let text = hide(String::from_utf8_lossy(&body).trim());
     if text.is_empty() || text.starts_with(['<', '{']) {
-        return Err(CallError::of_status(status));
+        return Err(CallError::of_status(status, &body));
     }
     Err(CallError::Refused {
         status: status.as_u16(),

@@ -213,7 +213,7 @@ async fn serve(
         fork: fork.map(|fork| (fork, nodes.upstream_host())),
         continues_at: continued.map(|chain| chain.head().header.number),
     }
-    .print_with(&nodes.config().local, printer);
+    .print_with(&nodes.config().local, &nodes.configured_chains(), printer);
     nodes.watch();
     let urls = nodes.rows.iter().map(|row| format!("http://{}", row.rpc));
     let hold = |path| Instance::hold(path, urls.collect()).map_err(NodeError::io("write", path));

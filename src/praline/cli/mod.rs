@@ -15,6 +15,7 @@
 
 mod backup;
 mod browser;
+mod chain;
 mod client;
 mod compact;
 mod compat;
@@ -30,6 +31,7 @@ mod like;
 mod member;
 mod project;
 mod publish;
+mod refresh;
 mod replay;
 mod shutdown;
 mod sim;
@@ -257,6 +259,8 @@ fn run(task: Task, printer: &Printer) -> Result<(), CliError> {
         Command::Import(import) => transfer::import(&import, printer),
         Command::Export(export) => transfer::export(&export, printer),
         Command::Fork(ForkAction::Export(export)) => transfer::export_fork(&export, printer),
+        Command::Fork(ForkAction::Refresh(flags)) => refresh::run(&flags, printer),
+        Command::Chain(action) => chain::run(&action, printer),
         Command::Verify(verify) => verify::run(&verify, printer),
         Command::Compact(flags) => compact::run(flags, printer),
         Command::Replay(replay) => replay::run(&replay, printer),

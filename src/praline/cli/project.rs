@@ -1,12 +1,13 @@
-//! Completes a node's sources of contracts by the project in which it starts.
+//! Completes a node's contracts and networks by the project in which it starts.
 
-use super::CliError;
-use crate::config::{ClusterConfig, Settings};
+use super::{CliError, flags::endpoints};
+use crate::config::{Config, Settings, chains::Network};
+use praline_chain::catalogue::check_name;
 use praline_solidity::project_around;
 use std::env;
 
 /// Uses the artifacts of the project around the working directory, unless the config names others or none.
-pub(super) fn complete(config: &mut ClusterConfig, settings: &Settings) -> Result<(), CliError> {
+pub(super) fn complete(config: &mut Config, settings: &Settings) -> Result<(), CliError> {
     if let (None, Ok(dir)) = (&config.files.artifacts, env::current_dir()) {
         config.files.artifacts = project_around(&dir).map(ToOwned::to_owned);
     }
@@ -16,6 +17,37 @@ pub(super) fn complete(config: &mut ClusterConfig, settings: &Settings) -> Resul
             flag: "--fork-sources",
             reason: "it needs `--fork-url`".to_owned(),
         });
+    }
+    add_networks(config)
+}
+
+/// Adds the networks of `foundry.toml` that the config does not name. One without a usable URL is left out, unless a
+/// configured chain forks it.
+fn add_networks(config: &mut Config) -> Result<(), CliError> {
+    let chains = &mut config.chains;
+    for (name, urls) in endpoints::all() {
+        let parse = |url: String| {
+            url.parse()
+                .map_err(|error| format!("`{name}` in foundry.toml: {error}"))
+        };
+        let urls = urls
+            .map_err(|error| error.to_string())
+            .and_then(|urls| urls.into_iter().map(parse).collect());
+        let is_forked = chains
+            .configured
+            .values()
+            .any(|chain| chain.recipe.network.as_ref() == Some(&name));
+        match urls {
+            _ if chains.networks.contains_key(&name) || check_name(&name).is_err() => {}
+            Ok(urls) => drop(chains.networks.insert(name, Network(urls))),
+            Err(reason) if is_forked => {
+                return Err(CliError::Flag {
+                    flag: "--chains",
+                    reason,
+                });
+            }
+            Err(_) => {}
+        }
     }
     Ok(())
 }

@@ -19,6 +19,7 @@ struct Created {
 struct Listed {
     name: String,
     role: String,
+    only: Option<Vec<String>>,
 }
 
 pub(super) fn run(action: &TokenAction, printer: &Printer) -> Result<(), CliError> {
@@ -27,8 +28,17 @@ pub(super) fn run(action: &TokenAction, printer: &Printer) -> Result<(), CliErro
 
 async fn ask(action: &TokenAction, printer: &Printer) -> Result<(), RequestError> {
     match action {
-        TokenAction::Create { name, role, node } => {
-            let params = json!([{"name": name, "role": role}]);
+        TokenAction::Create {
+            name,
+            role,
+            only,
+            node,
+        } => {
+            if only.is_some() {
+                // An earlier version would ignore `only`, and grant all chains. It lacks this method.
+                call::<serde_json::Value>(&node.url, "chain_list", json!([])).await?;
+            }
+            let params = json!([{"name": name, "role": role, "only": only}]);
             let Created { token } = call(&node.url, "cluster_createToken", params).await?;
             // The token is the whole output, so that a script can capture it.
             printer.text(token.clone());
@@ -41,9 +51,17 @@ async fn ask(action: &TokenAction, printer: &Printer) -> Result<(), RequestError
                 .map(|token| token.name.len())
                 .max()
                 .unwrap_or(0);
-            for Listed { name, role } in tokens {
-                printer.text(format!("{name:width$}  {role}"));
-                printer.json(&json!({"name": name, "role": role}));
+            for Listed { name, role, only } in tokens {
+                let (mut text, mut json) = (
+                    format!("{name:width$}  {role}"),
+                    json!({"name": name, "role": role}),
+                );
+                if let Some(only) = only {
+                    text.extend(["  only ", &only.join(",")]);
+                    json["only"] = only.into();
+                }
+                printer.text(text);
+                printer.json(&json);
             }
         }
         TokenAction::Revoke { name, node } => {

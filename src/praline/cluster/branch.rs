@@ -4,6 +4,7 @@ use super::{Cluster, Error, Node};
 use jsonrpsee::{core::client::ClientT as _, http_client::HttpClient, rpc_params};
 use serde::Deserialize;
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 use tokio::runtime::Handle;
 
 /// A copy of a chain at a URL of its own, in the memory of one node. Dropping it deletes it.
@@ -12,6 +13,8 @@ use tokio::runtime::Handle;
 pub struct Branch {
     name: String,
     url: String,
+    /// The URLs of its set, by the names of their chains.
+    chains: BTreeMap<String, String>,
     client: HttpClient,
     /// The client of its node's main chain.
     node: HttpClient,
@@ -20,31 +23,40 @@ pub struct Branch {
 impl Cluster {
     /// Makes a branch of the chain at the first running node.
     pub async fn branch(&self) -> Result<Branch, Error> {
-        Branch::create(self.any_running()?, None).await
+        Branch::create(self.any_running()?, None, false).await
+    }
+
+    /// Makes branches of the main chain and of all named chains at one moment; see [`Branch::chain_url`].
+    pub async fn branch_chains(&self) -> Result<Branch, Error> {
+        Branch::create(self.any_running()?, None, true).await
     }
 }
 
 impl Node {
     /// Makes a branch of the chain, which ends when this node is killed.
     pub async fn branch(&self) -> Result<Branch, Error> {
-        Branch::create(&self.client, None).await
+        Branch::create(&self.client, None, false).await
     }
 }
 
 impl Branch {
-    async fn create(node: &HttpClient, from: Option<&str>) -> Result<Self, Error> {
+    async fn create(node: &HttpClient, from: Option<&str>, is_set: bool) -> Result<Self, Error> {
         #[derive(Deserialize)]
         struct Created {
             name: String,
             url: String,
+            #[serde(default)]
+            chains: BTreeMap<String, String>,
         }
-        let options = json!({ "from": from });
-        let Created { name, url } = node.request("branch_create", rpc_params![options]).await?;
+        let options = json!({ "from": from, "chains": is_set });
+        let Created { name, url, chains } =
+            node.request("branch_create", rpc_params![options]).await?;
         let client = HttpClient::builder().max_response_size(u32::MAX);
         Ok(Self {
             client: client.build(&url)?,
             name,
             url,
+            chains,
             node: node.clone(),
         })
     }
@@ -64,6 +76,11 @@ impl Branch {
         self.url.replacen("http", "ws", 1)
     }
 
+    /// Returns the URL of a named chain's branch, if [`Cluster::branch_chains`] has made this one.
+    pub fn chain_url(&self, name: &str) -> Option<&str> {
+        self.chains.get(name).map(String::as_str)
+    }
+
     /// Returns a client of it.
     pub fn client(&self) -> &HttpClient {
         &self.client
@@ -71,7 +88,7 @@ impl Branch {
 
     /// Makes a branch of this one, which outlives it.
     pub async fn branch(&self) -> Result<Self, Error> {
-        Self::create(&self.node, Some(&self.name)).await
+        Self::create(&self.node, Some(&self.name), !self.chains.is_empty()).await
     }
 
     /// Resets it to its state at creation. Its filters end, and its WebSockets are closed.

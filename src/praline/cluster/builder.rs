@@ -61,6 +61,32 @@ impl Builder {
         self.set("fork.url", url)
     }
 
+    /// Adds named chains, as `--chains` does: a fork for the name of a [network](Self::network), and an empty chain for a
+    /// chain id.
+    pub fn chains(self, names: impl IntoIterator<Item = impl Display>) -> Self {
+        self.set(
+            "cluster.chains",
+            names
+                .into_iter()
+                .map(|name| name.to_string())
+                .collect::<Vec<_>>()
+                .join(","),
+        )
+    }
+
+    /// Names a network that chains may fork.
+    pub fn network(mut self, name: impl Into<String>, url: impl Display) -> Self {
+        let earlier = self
+            .settings
+            .get("networks")
+            .and_then(toml::Value::as_table);
+        let mut networks = earlier.cloned().unwrap_or_default();
+        networks.insert(name.into(), url.to_string().into());
+        self.settings
+            .set("networks", Some(networks.into()), "networks");
+        self
+    }
+
     /// Reads the compiler's artifacts of a project, or those in a directory, for names, stack traces and reports.
     pub fn artifacts(self, dir: impl AsRef<Path>) -> Self {
         self.set("files.artifacts", dir.as_ref().display())

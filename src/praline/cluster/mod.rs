@@ -188,6 +188,11 @@ impl Node {
         format!("ws://{}", self.address)
     }
 
+    /// Returns the URL of a named chain at this node.
+    pub fn chain_url(&self, name: &str) -> String {
+        format!("{}/chain/{name}", self.http_url())
+    }
+
     /// Returns the funded accounts with their keys.
     pub fn accounts(&self) -> &[DevAccount] {
         &self.config.chain.accounts

@@ -4,6 +4,7 @@
 
 use super::{
     Ether,
+    chains::{NamedSection, Network},
     fork::ForkSection,
     process::{DisplayConfig, FilesConfig, ProcessConfig},
     values::{
@@ -20,7 +21,7 @@ use praline_chain::{
 use praline_replica::Reads;
 use praline_rpc::ServerConfig;
 use serde::{Deserialize, Deserializer};
-use std::path::PathBuf;
+use std::{collections::BTreeMap, path::PathBuf};
 
 /// A time or interval of the consensus. The limit is a minute.
 type Milliseconds = Number<10, 60_000>;
@@ -35,6 +36,8 @@ pub(super) struct File {
     pub(super) accounts: Option<AccountsSection>,
     pub(super) account: Vec<AccountSection>,
     pub(super) fork: ForkSection,
+    pub(super) networks: BTreeMap<String, Network>,
+    pub(super) chains: BTreeMap<String, NamedSection>,
     pub(super) server: ServerConfig,
     pub(super) peers: PeersSection,
     pub(super) storage: StorageSection,
@@ -56,6 +59,12 @@ pub(super) struct ClusterSection {
     pub(super) founders: Option<String>,
     pub(super) first_rules: Option<String>,
     pub(super) bootstrap_majority: bool,
+    #[serde(deserialize_with = "list")]
+    pub(super) chains: Option<Vec<String>>,
+    pub(super) chains_max: Option<Number<0, 65_536>>,
+    pub(super) chain_bytes_max: Option<Number>,
+    pub(super) chain_idle_seconds: Option<Number<1>>,
+    pub(super) chain_ttl_seconds: Option<Number>,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -197,7 +206,9 @@ pub(super) enum GenesisAs {
 }
 
 /// Reads a number of blocks, or a duration.
-fn window<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Window>, D::Error> {
+pub(super) fn window<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Option<Window>, D::Error> {
     #[derive(Deserialize)]
     #[serde(
         untagged,

@@ -52,7 +52,9 @@ pub(super) struct ForkSection {
 }
 
 /// Reads URLs: a list, or text with commas between them.
-fn urls<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Vec<UrlAndBlock>, D::Error> {
+pub(super) fn urls<'de, D: serde::Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Vec<UrlAndBlock>, D::Error> {
     let mut texts: Vec<String> = Vec::new();
     for part in list(deserializer)?.unwrap_or_default() {
         match texts.last_mut() {
@@ -71,9 +73,9 @@ fn urls<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Vec<UrlAndB
 
 /// `URL` or `URL@BLOCK`.
 #[derive(Clone, Debug)]
-struct UrlAndBlock {
-    url: UpstreamUrl,
-    block: Option<String>,
+pub(super) struct UrlAndBlock {
+    pub(super) url: UpstreamUrl,
+    pub(super) block: Option<String>,
 }
 
 impl FromStr for UrlAndBlock {

@@ -8,6 +8,7 @@
 
 mod accounts;
 mod chain;
+pub(crate) mod chains;
 mod document;
 mod durable;
 mod error;

@@ -1,8 +1,8 @@
 //! The program's own config. [`ClusterConfig`] is released and cannot grow, so newer settings stand beside it here.
 
 use super::{
-    BUILTIN_CONFIG, ClusterConfig, ConfigError, DEFAULT_CONFIG_PATH, Settings, document::Document,
-    resolve::resolve, text,
+    BUILTIN_CONFIG, ClusterConfig, ConfigError, DEFAULT_CONFIG_PATH, Settings,
+    chains::ChainsConfig, document::Document, resolve::resolve, text,
 };
 use praline_chain::spec::{ChainSpec, LocalOptions};
 use std::{
@@ -18,6 +18,8 @@ pub(crate) struct Config {
     pub(super) cluster: Arc<ClusterConfig>,
     /// The settings that are neither stored with the chain nor compared between members.
     pub(crate) local: LocalOptions,
+    /// The named chains, and the networks that they may fork.
+    pub(crate) chains: ChainsConfig,
 }
 
 impl Config {
@@ -91,6 +93,7 @@ impl From<ClusterConfig> for Config {
         Self {
             local: mem::take(cluster.chain.local_mut()),
             cluster: Arc::new(cluster),
+            chains: ChainsConfig::default(),
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use super::{
     BUILTIN_CONFIG, ClusterConfig, Config, ConfigError, MemberConfig, Problem, Settings,
-    StorageConfig, Timing, chain,
+    StorageConfig, Timing, chain, chains,
     document::{Document, Key},
     file::{ClusterSection, File, MeasureSection, MemberSection, StorageSection},
     members,
@@ -46,6 +46,7 @@ pub(super) fn resolve(
     let members = members::resolve(sections, dir, relay, &origins)?;
     let founders = founders(file.cluster.founders.as_deref(), &members, &origins)?;
     let resolved = chain::resolve(&file, &origins)?;
+    let chains = chains::resolve(&file, &resolved.spec, &origins)?;
     let mut local = LocalOptions::default();
     local.shares_seconds = Some(file.mining.share_timestamps);
     local.genesis_source = resolved.genesis_source;
@@ -78,7 +79,11 @@ pub(super) fn resolve(
         display: file.display,
         process: file.process,
     });
-    Ok(Config { cluster, local })
+    Ok(Config {
+        cluster,
+        local,
+        chains,
+    })
 }
 
 /// Returns the members of the built-in config, for a file without members.

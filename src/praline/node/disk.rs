@@ -35,10 +35,9 @@ pub(super) fn watch_disk(member: String, dir: PathBuf) -> watch::Receiver<DiskUs
                 );
             }
             tokio::time::sleep(INTERVAL).await;
-            let dir = dir.clone();
-            if let Ok(measured) = tokio::task::spawn_blocking(move || measure(&dir)).await
-                && is_news(usage, measured)
-            {
+            // It is short. Regular work for the pool of blocking threads would keep the idle ones from ending.
+            let measured = measure(&dir);
+            if is_news(usage, measured) {
                 sender.send_replace(measured);
             }
         }

@@ -25,7 +25,11 @@ use futures::{
 use praline_chain::Chain;
 use praline_consensus::ClusterId;
 use praline_net::LocalPeers;
-use praline_replica::{api::Backend as _, upstream::Upstream};
+use praline_replica::{
+    api::Backend as _,
+    chains::{ChainSettings, ChainSummary},
+    upstream::Upstream,
+};
 use praline_rpc::Restart;
 use std::{
     collections::HashMap,
@@ -55,6 +59,7 @@ pub(super) struct Shared {
     pub(super) siblings: praline_replica::Siblings,
     pub(super) engine: EngineThread,
     pub(super) upstream: Arc<dyn Upstream>,
+    pub(super) chains: ChainSettings,
     pub(super) printer: Printer,
     pub(super) output: Output,
     /// The location of the data, if this process runs all members.
@@ -85,9 +90,15 @@ impl Shared {
         .await?;
         member.replica.join(&self.siblings);
         if self.has_accounts {
-            member.backend().set_after_reset(after_reset(&self.config));
+            self.complete(&member);
         }
         Ok(member)
+    }
+
+    /// Gives a member the settings that depend on the final accounts.
+    pub(super) fn complete(&self, member: &Member) {
+        member.replica.set_after_reset(after_reset(&self.config));
+        member.replica.run_chains(self.chains.clone());
     }
 
     /// Starts a member's RPC server.
@@ -249,6 +260,23 @@ impl Nodes {
     /// Returns the chain of the first running member.
     pub(crate) fn chain(&self) -> Option<Arc<Chain>> {
         self.members.first().map(|member| member.backend().local())
+    }
+
+    /// Returns the names of the config's chains, each with its summary if it exists yet.
+    pub(crate) fn configured_chains(&self) -> Vec<(&str, Option<ChainSummary>)> {
+        let chains = self
+            .members
+            .first()
+            .and_then(|member| member.backend().chains());
+        let names = self.shared.config.chains.configured.keys();
+        names
+            .map(|name| {
+                (
+                    name.as_str(),
+                    chains.as_ref().and_then(|chains| chains.summary(name).ok()),
+                )
+            })
+            .collect()
     }
 
     /// Returns the scheme and host of the upstream network, if there is a URL and no other member's was used.

@@ -152,6 +152,10 @@ impl Narrator for NodeOutput {
         self.printer.format() == Format::Text
     }
 
+    fn wants_units(&self) -> bool {
+        self.wants_details() && self.printer.style().is_watched()
+    }
+
     fn console(&self, line: &str) {
         self.printer.console_of(self.origin(), line);
     }

@@ -4,7 +4,11 @@
 //! alloy's node bindings parse every line that starts with `(` after `Private Keys` as a key, the number after `Chain
 //! ID:` as the chain id, and the first `Listening on` as the address. prool waits for the latter.
 
-use super::{artifacts::FoundArtifacts, printer::Printer, style::Style};
+use super::{
+    artifacts::FoundArtifacts,
+    printer::Printer,
+    style::{Mark, Style},
+};
 use crate::config::ClusterConfig;
 use alloy::primitives::{Address, U256, utils::format_ether};
 use praline_chain::accounts::{DEFAULT_MNEMONIC, GANACHE_MNEMONIC};
@@ -13,6 +17,7 @@ use praline_chain::{
     l2::Family,
     spec::{ChainSpec, LocalOptions},
 };
+use praline_replica::chains::ChainSummary;
 use praline_rpc::Anonymous;
 use serde_json::json;
 use std::{fmt::Write as _, net::SocketAddr, path::PathBuf, sync::Arc};
@@ -69,12 +74,21 @@ pub struct Banner<'a> {
 impl Banner<'_> {
     /// Prints all of it in the printer's format.
     pub fn print(&self, printer: &Printer) {
-        self.print_with(self.config.chain.local(), printer);
+        self.print_with(self.config.chain.local(), &[], printer);
     }
 
-    pub(crate) fn print_with(&self, local: &LocalOptions, printer: &Printer) {
+    pub(crate) fn print_with(
+        &self,
+        local: &LocalOptions,
+        chains: &[(&str, Option<ChainSummary>)],
+        printer: &Printer,
+    ) {
         printer.text(self.text(local, printer.style()));
         printer.json(&self.started());
+        let width = chains.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
+        for (name, summary) in chains {
+            self.print_chain(name, summary.as_ref(), width, printer);
+        }
         if self.has_public_keys_behind_roles() {
             printer.warning(
                 "the keys of the dev accounts are public, so roles do not protect them: any client that may send \
@@ -98,6 +112,41 @@ impl Banner<'_> {
         }
     }
 
+    /// Prints the URL of a named chain at the first node.
+    fn print_chain(
+        &self,
+        name: &str,
+        summary: Option<&ChainSummary>,
+        width: usize,
+        printer: &Printer,
+    ) {
+        let base = self
+            .nodes
+            .first()
+            .map(|node| self.url(node))
+            .unwrap_or_default();
+        let url = format!("{}/chain/{name}", base.trim_end_matches('/'));
+        let details = match summary.map(|chain| {
+            (
+                chain.chain_id,
+                chain.listing.recipe.network.as_ref().zip(chain.fork_block),
+            )
+        }) {
+            Some((id, Some((network, block)))) => {
+                format!("id {id}, a fork of {network} at block {block}")
+            }
+            Some((id, None)) => format!("id {id}"),
+            None => "as soon as a majority runs".to_owned(),
+        };
+        printer.text(format!(
+            "Chain at {}{:gap$}  {details}",
+            printer.style().mark(Mark::Address, &url),
+            "",
+            gap = width - name.len()
+        ));
+        printer.json(&json!({"event": "chain", "name": name, "url": url, "chainId": summary.map(|chain| chain.chain_id)}));
+    }
+
     /// Returns whether the node restricts roles, has a well-known mnemonic, and is reachable remotely or by a proxy.
     fn has_public_keys_behind_roles(&self) -> bool {
         let (server, wallet) = (&self.config.server, self.config.wallet.as_ref());
@@ -112,6 +161,10 @@ impl Banner<'_> {
     /// Returns everything but the `Listening on` lines.
     pub(super) fn text(&self, local: &LocalOptions, style: Style) -> String {
         let mut out = format!("praline {}\n", env!("CARGO_PKG_VERSION"));
+        if style.is_watched() {
+            out.push('\n');
+            self.addresses(&mut out, style);
+        }
         self.accounts(&mut out, style);
         let mut fields = Vec::new();
         if let Some(wallet) = &self.config.wallet {
@@ -142,7 +195,7 @@ impl Banner<'_> {
         } else {
             fields.extend(rules_with_file(&self.config.chain, local).map(|rules| ("Rules", rules)));
         }
-        if self.config.members.len() > 1 {
+        if self.config.members.len() > 1 && !style.is_watched() {
             let nodes = self.nodes.iter();
             let nodes = nodes.map(|node| format!("{} at port {}", node.name, node.rpc.port()));
             fields.push(("Nodes", nodes.collect::<Vec<_>>().join(", ")));
@@ -166,10 +219,34 @@ impl Banner<'_> {
         write_fields(&mut out, fields);
         out.push('\n');
         if let (true, Some(node)) = (self.config.server.page, self.nodes.first()) {
-            let _ = writeln!(out, "To look inside, open {} in a browser.", self.url(node));
+            let _ = writeln!(
+                out,
+                "To look inside, open {} in a browser.",
+                style.mark(Mark::Address, self.url(node))
+            );
         }
         out.push_str("Any address below serves your wallet, your tests and cast.\n");
         out
+    }
+
+    /// Writes the URLs of each node.
+    fn addresses(&self, out: &mut String, style: Style) {
+        let width = self
+            .nodes
+            .iter()
+            .map(|node| node.name.len())
+            .max()
+            .unwrap_or(0);
+        for node in self.nodes {
+            let url = self.url(node);
+            let socket = url.replacen("http", "ws", 1);
+            let _ = writeln!(
+                out,
+                "  {:width$}  {}  {socket}",
+                node.name,
+                style.mark(Mark::Address, url)
+            );
+        }
     }
 
     /// Writes anvil's sections about the chain, and the addresses of the nodes.
@@ -231,7 +308,7 @@ impl Banner<'_> {
         }
         section(out, style, "Private Keys");
         for (index, account) in spec.accounts.iter().enumerate() {
-            let _ = writeln!(out, "({index}) {}", account.key);
+            let _ = writeln!(out, "({index}) {}", style.mark(Mark::Faint, account.key));
         }
     }
 

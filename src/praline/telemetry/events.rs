@@ -1,11 +1,12 @@
 //! Prints requests, transactions and blocks while nodes run, with anvil's texts.
 //!
 //! anvil's lines stay together and unchanged, because tools parse them. What a transaction did stands before them.
+//! On a terminal, a failure begins with its cause instead.
 
 use super::{
     clean::quoted,
     printer::{Format, Printer},
-    style::Style,
+    style::{Mark, Style},
     time::rfc_2822,
 };
 use futures::future::BoxFuture;
@@ -168,6 +169,28 @@ impl Printer {
     ) {
         let message = cut(message);
         match self.format() {
+            Format::Text if self.style().is_watched() => {
+                let asked = || {
+                    let params = shortened(params);
+                    let end = params.char_indices().nth(PARAMS_SHOWN_MAX);
+                    end.map_or_else(|| params.clone(), |(end, _)| format!("{}…", &params[..end]))
+                };
+                let explained = explanation.and_then(|text| text.split_once("\n    "));
+                let (call, failure) = match explained {
+                    Some((headline, failure)) => {
+                        (quoted(headline).into_owned(), failure.to_owned())
+                    }
+                    None => (asked(), quoted(&message).into_owned()),
+                };
+                let (mark, style) = (origin.mark(), self.style());
+                let key = format!("{mark}{call}{failure}");
+                let request = style.mark(Mark::Faint, format!("in {method}"));
+                let text = format!(
+                    "\n{}    {request} {call}\n",
+                    failure_lines(&mark, &failure, style)
+                );
+                self.failure(text, key);
+            }
             Format::Text => {
                 let (mark, asked, message) = (origin.mark(), shortened(params), quoted(&message));
                 let mut text = format!(
@@ -277,6 +300,34 @@ fn console_line(line: &str) -> Cow<'_, str> {
 /// The longest body or error that is printed, in characters.
 const BODY_MAX: usize = 10_000;
 
+/// The part of a failed request's parameters that a terminal shows, in characters.
+const PARAMS_SHOWN_MAX: usize = 72;
+
+/// Formats a cause and its frames for a terminal. Frames of libraries are faint.
+fn failure_lines(mark: &str, failure: &str, style: Style) -> String {
+    let mut lines = failure.lines();
+    let cause = lines.next().unwrap_or_default();
+    let mut out = format!(
+        "  {}\n",
+        style.mark(Mark::Failure, format!("✗ {mark}{cause}"))
+    );
+    for line in lines {
+        let is_library = ["(@", "(lib/", "(npm/", "(node_modules/"]
+            .iter()
+            .any(|start| line.contains(start));
+        let _ = writeln!(
+            out,
+            "{}",
+            if is_library {
+                style.mark(Mark::Faint, line)
+            } else {
+                line.to_owned()
+            }
+        );
+    }
+    out
+}
+
 /// Puts a body on one line, and cuts a long one.
 fn shortened(json: &str) -> String {
     quoted(&cut(json)).replace("\n    ", " ")
@@ -300,36 +351,49 @@ fn block_text(
     let (mut out, mark, unknown) = (String::new(), origin.mark(), TransactionReport::default());
     // In a pipe, a line of `console.log` is a whole line, as with anvil.
     let indent = if style.is_watched() { "      " } else { "" };
+    let faint = |lines: String| style.mark(Mark::Faint, lines) + "\n";
     let mined = block.transactions.iter().zip(&block.receipts);
     for (index, (transaction, receipt)) in mined.enumerate() {
         let report = reports.get(index).unwrap_or(&unknown);
+        let failure =
+            (!receipt.receipt.status()).then(|| match (&report.failure, &report.reason) {
+                (Some(failure), _) => Some(failure.clone()),
+                (_, reason) => Some(format!("reverted with: {}", quoted(reason.as_ref()?))),
+            });
         out.push('\n');
+        if let (Some(failure), true) = (&failure, style.is_watched()) {
+            out += &failure_lines(&mark, failure.as_deref().unwrap_or("failed"), style);
+        }
         if !report.headline.is_empty() {
-            let _ = writeln!(out, "    {mark}{}", quoted(&report.headline));
+            let _ = writeln!(
+                out,
+                "    {mark}{}",
+                style.mark(Mark::Strong, quoted(&report.headline))
+            );
         }
         for line in &report.console {
             let _ = writeln!(out, "{indent}{}", console_line(line));
         }
-        let _ = writeln!(out, "    Transaction: {}", transaction.hash());
+        out += &faint(format!("    Transaction: {}", transaction.hash()));
         if let Some(address) = receipt.contract_address {
             let _ = writeln!(out, "    Contract created: {address}");
         }
-        let _ = writeln!(out, "    Gas used: {}", receipt.gas_used);
-        if !receipt.receipt.status() {
-            let _ = match (&report.failure, &report.reason) {
-                (Some(failure), _) => writeln!(out, "    Error: {failure}"),
-                (_, Some(reason)) => writeln!(out, "    Error: reverted with: {}", quoted(reason)),
-                _ => writeln!(out, "    Status: failed"),
-            };
+        out += &faint(format!("    Gas used: {}", receipt.gas_used));
+        if let (Some(failure), false) = (failure, style.is_watched()) {
+            let line = failure.map_or_else(
+                || "Status: failed".to_owned(),
+                |text| format!("Error: {text}"),
+            );
+            let _ = writeln!(out, "    {line}");
         }
     }
     let (number, hash) = (block.header.number, block.hash);
+    out.push('\n');
     if origin.branch.is_some() {
-        let _ = writeln!(out, "\n    {mark}Block {number}: {hash}");
-        return out;
+        return out + &faint(format!("    {mark}Block {number}: {hash}"));
     }
     let time = rfc_2822(block.header.timestamp);
-    let _ = writeln!(out, "\n    Block Number: {number}\n    Block Hash: {hash}");
-    let _ = writeln!(out, "    Block Time: \"{time}\"");
-    out
+    out + &faint(format!(
+        "    Block Number: {number}\n    Block Hash: {hash}\n    Block Time: \"{time}\""
+    ))
 }

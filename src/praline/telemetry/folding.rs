@@ -3,6 +3,7 @@
 //! The first request of each name has its own line. Repetitions are counted in a line that stays open, and is written
 //! again from its beginning. The cursor never moves up, so the output of other programs is not erased.
 
+use super::style::{Mark, Style};
 use std::fmt::Write as _;
 
 /// Returns to the beginning of the line, and clears it.
@@ -17,22 +18,30 @@ const NAMES_MAX: usize = 64;
 pub(super) struct Folding {
     /// Each line with its repetitions in the open line.
     seen: Vec<(String, u64)>,
+    style: Style,
 }
 
 impl Folding {
+    pub(super) fn new(style: Style) -> Self {
+        Self {
+            seen: Vec::new(),
+            style,
+        }
+    }
+
     /// Appends the line of a request, or counts it.
     pub(super) fn request(&mut self, line: &str, out: &mut Vec<u8>) {
         if let Some((_, count)) = self.seen.iter_mut().find(|(seen, _)| seen == line) {
             *count += 1;
             out.extend_from_slice(LINE_ANEW.as_bytes());
-            out.extend_from_slice(self.summary().as_bytes());
+            out.extend_from_slice(self.style.mark(Mark::Faint, self.summary()).as_bytes());
             return;
         }
         self.close_line(out);
         if self.seen.len() < NAMES_MAX {
             self.seen.push((line.to_owned(), 0));
         }
-        out.extend_from_slice(line.as_bytes());
+        out.extend_from_slice(self.style.mark(Mark::Faint, line).as_bytes());
         out.push(b'\n');
     }
 

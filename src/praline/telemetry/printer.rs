@@ -4,7 +4,13 @@
 //! and `println!` would panic when the pipe closes. So lines wait in a queue with a limit in lines and in bytes. Lines
 //! beyond it are dropped and counted, and write errors are ignored. A file may get the same lines, each with its time.
 
-use super::{clean::printable, folding::Folding, log_file::LogFile, style::Style, time::rfc_3339};
+use super::{
+    clean::printable,
+    folding::Folding,
+    log_file::LogFile,
+    style::{Mark, Style},
+    time::rfc_3339,
+};
 use praline_types::{ByteBudget, Reservation};
 use std::{
     fmt,
@@ -53,6 +59,8 @@ enum Job {
     Line(Target, Text),
     /// The line of a request on a terminal, where repetitions are folded.
     Request(Text),
+    /// A failure on a terminal, and the part of its text by which a repetition is known.
+    Failure(Text, String),
     Flush(Sender<()>),
 }
 
@@ -126,7 +134,7 @@ impl Printer {
         // Without the thread there is no output, and the node still works.
         let _ = thread::Builder::new()
             .name("printer".to_owned())
-            .spawn(move || write_all(&jobs, stdout, stderr, file));
+            .spawn(move || write_all(&jobs, style, stdout, stderr, file));
         Self {
             format,
             style,
@@ -167,6 +175,11 @@ impl Printer {
         }
     }
 
+    /// Prints a failure, unless only requests have followed the last one with this `key`.
+    pub(super) fn failure(&self, text: String, key: String) {
+        self.send(text, |text| Job::Failure(text, key));
+    }
+
     fn send(&self, text: String, job: impl FnOnce(Text) -> Job) {
         let text = printable(text);
         if let Some(room) = self.lines.reserve(1).zip(self.bytes.reserve(text.len())) {
@@ -200,7 +213,13 @@ impl Printer {
                 } else {
                     Target::Stderr
                 };
-                self.print(target, format!("Warning: {message}"));
+                self.print(
+                    target,
+                    format!(
+                        "{} {message}",
+                        self.style.of_stderr().mark(Mark::Warning, "Warning:")
+                    ),
+                );
             }
             Format::Json => {
                 self.json(&serde_json::json!({ "event": "warning", "message": message }));
@@ -211,7 +230,13 @@ impl Printer {
 
     /// Prints the failure that ends the program, even with `--quiet`: an exit code alone explains nothing.
     pub fn error(&self, message: &str) {
-        self.print(Target::Stderr, format!("Error: {message}"));
+        self.print(
+            Target::Stderr,
+            format!(
+                "{} {message}",
+                self.style.of_stderr().mark(Mark::Failure, "Error:")
+            ),
+        );
     }
 
     /// Waits until all earlier lines are written, or until `limit`.
@@ -227,24 +252,36 @@ impl Printer {
 
 fn write_all(
     jobs: &Receiver<Job>,
+    style: Style,
     mut stdout: impl Write,
     mut stderr: impl Write,
     mut file: Option<Box<dyn Write + Send>>,
 ) {
     let mut batch = Vec::with_capacity(BATCH_BYTES_MAX);
-    let mut folding = Folding::default();
+    let (mut folding, mut last_failure) = (Folding::new(style), None);
     while let Ok(first) = jobs.recv() {
         let mut next = Some(first);
         while let Some(job) = next.take() {
-            if let (Some(file), Job::Line(_, line) | Job::Request(line)) = (&mut file, &job) {
+            if let (Some(file), Job::Line(_, line) | Job::Request(line) | Job::Failure(line, _)) =
+                (&mut file, &job)
+            {
                 put(file, &mut with_times(&line.text));
             }
-            if !matches!(job, Job::Request(_)) {
+            let is_repeated =
+                matches!(&job, Job::Failure(_, key) if last_failure.as_ref() == Some(key));
+            if !is_repeated && !matches!(job, Job::Request(_)) {
                 folding.end(&mut batch);
+                last_failure = None;
+            }
+            if let Job::Failure(_, key) = &job {
+                last_failure = Some(key.clone());
             }
             match job {
                 Job::Request(line) => folding.request(&line.text, &mut batch),
-                Job::Line(Target::Stdout, line) => {
+                Job::Failure(..) if is_repeated => {
+                    folding.request("✗ the same failure", &mut batch);
+                }
+                Job::Line(Target::Stdout, line) | Job::Failure(line, _) => {
                     batch.extend_from_slice(line.text.as_bytes());
                     batch.push(b'\n');
                 }

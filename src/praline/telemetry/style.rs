@@ -12,6 +12,29 @@ pub struct Style {
     is_watched: bool,
 }
 
+/// The weight of a text.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Mark {
+    Strong,
+    Faint,
+    Address,
+    Warning,
+    Failure,
+}
+
+impl Mark {
+    /// Returns its parameters in ECMA-48's SGR.
+    pub(super) fn code(self) -> &'static str {
+        match self {
+            Self::Strong => "1",
+            Self::Faint => "2",
+            Self::Address => "1;36",
+            Self::Warning => "1;33",
+            Self::Failure => "1;31",
+        }
+    }
+}
+
 impl Style {
     /// Decides for the current stdout.
     pub fn for_stdout(choice: ColorChoice) -> Self {
@@ -53,8 +76,25 @@ impl Style {
     }
 
     /// Returns whether lines may be arranged for a reader, because no tool parses them.
-    pub(super) fn is_watched(self) -> bool {
+    pub(crate) fn is_watched(self) -> bool {
         self.is_watched
+    }
+
+    /// Marks a text for a person who watches a coloured terminal.
+    pub(super) fn mark(self, mark: Mark, text: impl Display) -> String {
+        if self.is_colored && self.is_watched {
+            format!("\u{1b}[{}m{text}\u{1b}[0m", mark.code())
+        } else {
+            text.to_string()
+        }
+    }
+
+    /// Returns the style of standard error, which may be redirected by itself.
+    pub(super) fn of_stderr(self) -> Self {
+        Self {
+            is_watched: self.is_watched && std::io::stderr().is_terminal(),
+            ..self
+        }
     }
 
     /// Colours a text green, if colours are enabled.

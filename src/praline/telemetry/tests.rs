@@ -450,3 +450,27 @@ fn the_banner_shows_the_directory_and_whether_the_chain_is_new() {
         assert!(text.contains(&wanted), "{text}");
     }
 }
+
+#[test]
+fn on_a_terminal_an_explained_failure_begins_with_its_cause_and_has_no_json() {
+    let (stdout, style) = (
+        Memory::default(),
+        Style::choose(ColorChoice::Auto, None, true),
+    );
+    let printer = Printer::with_outputs(Format::Text, style, stdout.clone(), io::sink());
+    let explanation = "Shop.buy() from Account 0\n    reverted with Sold()\n    at ERC20._burn (@oz/ERC20.sol:9)\n    at Shop.buy (src/Shop.sol:3)";
+    for method in ["eth_fillTransaction", "eth_estimateGas"] {
+        printer.failed_request_of(
+            Origin::default(),
+            (method, "[{}]"),
+            "execution reverted",
+            Some(explanation),
+        );
+    }
+    printer.flush(Duration::from_secs(5));
+    assert_eq!(
+        stdout.text().replace('\u{1b}', ""),
+        "\n  [1;31m✗ reverted with Sold()[0m\n[2m    at ERC20._burn (@oz/ERC20.sol:9)[0m\n    at Shop.buy (src/Shop.sol:3)\n    \
+         [2min eth_fillTransaction[0m Shop.buy() from Account 0\n\n[2m✗ the same failure[0m\n"
+    );
+}

@@ -21,6 +21,7 @@ use praline_chain::{
     block::BlockRecord,
     command::{Extension, Outcome, Write},
     facts::FactKey,
+    refresh::Refreshed,
 };
 use praline_consensus::{MemberChange, MembershipError};
 use praline_types::MemberId;
@@ -181,6 +182,18 @@ impl Backend for LaggingBackend {
 
     fn peers(&self) -> Option<crate::peers::Peers> {
         self.inner.peers()
+    }
+
+    fn chains(&self) -> Option<crate::chains::Chains> {
+        self.inner.chains()
+    }
+
+    fn refresh(
+        &self,
+        block: Option<String>,
+        is_dry: bool,
+    ) -> BoxFuture<'_, Result<Refreshed, WriteError>> {
+        self.inner.refresh(block, is_dry)
     }
 
     fn warnings(&self) -> Vec<String> {

@@ -63,6 +63,34 @@ impl Drop for UndoOnDrop<'_> {
 }
 
 impl Fetcher {
+    /// Creates the fetcher of a chain. A branch reaches the upstream network as its `parent` does, also through other
+    /// members.
+    pub(crate) fn new(
+        parent: Option<&Self>,
+        log: &Arc<dyn ReplicatedLog>,
+        shared: Arc<Shared>,
+        environment: Arc<dyn Environment>,
+    ) -> Self {
+        let inherit = |own: &Self| {
+            (
+                own.own.clone(),
+                own.responses.clone(),
+                own.last_server.clone(),
+            )
+        };
+        let (own, responses, last_server) = parent.map(inherit).unwrap_or_default();
+        Self {
+            own,
+            log: parent.map_or(log, |parent| &parent.log).clone(),
+            shared,
+            responses,
+            last_server,
+            environment,
+            fetches: Fetches::default(),
+            pooled: Pooled::default(),
+        }
+    }
+
     /// Returns this member's own connection, if it has a URL.
     fn own(&self) -> Option<&Arc<dyn Upstream>> {
         self.own.get().filter(|own| own.host().is_some())
@@ -134,7 +162,11 @@ impl Fetcher {
             .collect()
     }
 
-    async fn facts(&self, at: ForkPoint, keys: Vec<FactKey>) -> Result<Facts, UpstreamError> {
+    pub(crate) async fn facts(
+        &self,
+        at: ForkPoint,
+        keys: Vec<FactKey>,
+    ) -> Result<Facts, UpstreamError> {
         if keys.is_empty() {
             return Ok(Facts::default());
         }

@@ -6,7 +6,11 @@ use crate::{branch::BranchEnvironment, environment::Environment};
 use alloy::consensus::Transaction as _;
 use futures::future::{BoxFuture, FutureExt as _, OptionFuture, select};
 use praline_chain::command::{Cheat, Command, Extension, SHORT_GAS, Write};
-use std::{panic::AssertUnwindSafe, pin::pin, sync::Arc};
+use std::{
+    panic::AssertUnwindSafe,
+    pin::pin,
+    sync::{Arc, atomic::Ordering::Relaxed},
+};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// The number of missed empty blocks that are built one by one. More become a range.
@@ -49,14 +53,12 @@ impl Producer {
 
     /// Mines a block if the interval is over, unless the branch is asleep or full.
     pub(super) async fn mine_on_time(&mut self) {
-        if let Some(branch) = &self.shared.branch {
-            if branch.activity.is_asleep() {
-                return;
-            }
-            // The next write gets the reason, which saves a warning at each interval.
-            if self.is_due() && self.log.check_room().is_err() {
-                self.next_interval_ms = None;
-            }
+        if (self.shared.branch.as_ref()).is_some_and(|branch| branch.activity.is_asleep()) {
+            return;
+        }
+        // The next write gets the reason, which saves a warning at each interval.
+        if self.is_due() && self.log.check_room().is_err() {
+            self.next_interval_ms = None;
         }
         self.mine_if_due().await;
     }
@@ -119,19 +121,52 @@ impl Producer {
         let Some(due_ms) = self.next_interval_ms.filter(|_| interval_ms > 0) else {
             return;
         };
-        let environment = Arc::clone(&self.environment);
+        let environment = &self.environment;
         let late_ms = environment.monotonic_ms().saturating_sub(due_ms);
         let missed = Missed {
             count: late_ms / interval_ms + 1,
             first_ms: environment.now_ms().saturating_sub(late_ms),
             interval_ms,
         };
+        self.mine_all(missed).await;
+        let passed_ms = missed.count.saturating_mul(interval_ms);
+        self.next_interval_ms = Some(due_ms.saturating_add(passed_ms));
+    }
+
+    /// Mines the blocks that a named chain has missed since its last entry, if it may have slept.
+    pub(super) async fn catch_up_named(&mut self) {
+        let Some(chain) = self
+            .tip_chain()
+            .filter(|_| self.shared.may_sleep.load(Relaxed))
+        else {
+            return;
+        };
+        let (interval_ms, last_ms) = (
+            chain.settings().interval_mining_ms,
+            chain.last_entry().created_at_ms,
+        );
+        let count = self
+            .environment
+            .now_ms()
+            .saturating_sub(last_ms)
+            .checked_div(interval_ms);
+        if let Some(count) = count.filter(|count| *count > 0 && last_ms > 0) {
+            self.mine_all(Missed {
+                count,
+                first_ms: last_ms + interval_ms,
+                interval_ms,
+            })
+            .await;
+            self.next_interval_ms = None;
+        }
+    }
+
+    async fn mine_all(&mut self, missed: Missed) {
+        let environment = Arc::clone(&self.environment);
         let mining = AssertUnwindSafe(self.mine_missed(missed, &environment));
         let mined = mining.catch_unwind().await;
         self.recover(&[], mined);
         self.environment = environment;
-        let passed_ms = missed.count.saturating_mul(interval_ms);
-        self.next_interval_ms = Some(due_ms.saturating_add(passed_ms));
     }
 
     /// Mines each block with the clock at its time. As on the main chain, an interval passes without a block if none

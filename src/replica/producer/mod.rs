@@ -244,6 +244,7 @@ impl Producer {
             if self.shared.branch.is_none() {
                 let mined = AssertUnwindSafe(self.mine_waiting()).catch_unwind().await;
                 self.recover(&[], mined);
+                self.catch_up_named().await;
             }
         } else if self.in_flight.is_empty()
             && let Some(tip) = &mut self.tip

@@ -8,7 +8,7 @@ use alloy::primitives::{Bytes, keccak256};
 use futures::future::BoxFuture;
 use praline_chain::{
     Chain, Rejection,
-    command::{Answer, Body, Entry, Envelope, Extension, Outcome},
+    command::{Answer, Body, Command, Entry, Envelope, Extension, Outcome},
 };
 use praline_consensus::{MAX_ENTRY_BYTES, ProposeError};
 use praline_types::{
@@ -53,8 +53,9 @@ impl Producer {
         submission: Submission,
         extension: &Extension,
     ) {
-        // Pruning reads the archive, which must have all blocks of the tip.
-        if matches!(extension, Extension::Prune { .. }) && !self.settle().await {
+        // Pruning reads the archive, which must have all blocks of the tip. Nodes fetch facts for their applied chain.
+        let is_alone = matches!(extension, Extension::Prune { .. } | Extension::Refresh(_));
+        if is_alone && !self.settle().await {
             return refuse_without_leader(vec![submission.reply], false);
         }
         let Some(chain) = self.tip_chain() else {
@@ -73,8 +74,12 @@ impl Producer {
             complete: true,
         }];
         let (body, extension) = (Body::Admit(Vec::new()), Some(extension.clone()));
+        let command = Arc::clone(&submission.command);
         self.propose_envelope(answers, body, extension, Vec::new(), vec![submission.reply])
             .await;
+        if matches!(*command, Command::Extension(Extension::Refresh(_))) {
+            self.settle().await;
+        }
     }
 
     pub(super) async fn propose_envelope(
@@ -113,7 +118,8 @@ impl Producer {
         let Ok(bytes) = block_in_place_if(is_long, || envelope.encode()) else {
             return refuse_without_leader(replies, continues);
         };
-        if bytes.len() > MAX_ENTRY_BYTES {
+        if bytes.len() + Envelope::NAMED_BYTES * usize::from(self.shared.is_named) > MAX_ENTRY_BYTES
+        {
             return refuse(replies, &too_large(bytes.len()));
         }
         let history = &*self.shared.archive;

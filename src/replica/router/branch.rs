@@ -16,7 +16,18 @@ use std::collections::BTreeSet;
 /// Why a branch refuses another URL.
 const ONE_URL: &str = "a branch uses the main chain's URL of the live network; change it there";
 
+/// Why a named chain does.
+const NO_URL: &str = "a named chain forks the network that it was created with, whose URL only the operator sets; create another chain";
+
 impl Router {
+    /// Returns why this chain cannot have another URL, if it cannot.
+    fn fixed_url(&self) -> Option<&'static str> {
+        let is_named = self.main.as_deref().unwrap_or(self).shared.is_named;
+        is_named
+            .then_some(NO_URL)
+            .or(self.main.as_ref().map(|_| ONE_URL))
+    }
+
     /// Waits for the interval blocks that a branch has missed while it was unused.
     pub(crate) async fn mine_missed(&self) {
         if let Some(branch) = &self.shared.branch {
@@ -57,20 +68,19 @@ impl Router {
 
     /// Refuses to change the URL of the upstream network from a branch, because all chains of the node use it.
     pub(crate) fn check_url_change(&self) -> Result<(), UpstreamError> {
-        if self.main.is_none() {
-            return Ok(());
-        }
-        Err(UpstreamError::Failed(ONE_URL.to_owned()))
+        self.fixed_url().map_or(Ok(()), |reason| {
+            Err(UpstreamError::Failed(reason.to_owned()))
+        })
     }
 
     /// Returns the target of a fork. A branch may name the URL that is in use, as scripts for anvil do.
     pub(super) fn allowed_target(&self, target: ForkTarget) -> Result<ForkTarget, Rejection> {
-        let (Some(url), Some(_)) = (&target.url, &self.main) else {
+        let (Some(url), Some(reason)) = (&target.url, self.fixed_url()) else {
             return Ok(target);
         };
         if !self.fetcher.own.get().is_some_and(|own| own.uses(url)) {
             // No error of the upstream node, which a client would retry.
-            return Err(Rejection::InvalidValue(ONE_URL.to_owned()));
+            return Err(Rejection::InvalidValue(reason.to_owned()));
         }
         Ok(ForkTarget {
             url: None,

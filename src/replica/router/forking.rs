@@ -1,9 +1,20 @@
 //! Replaces the chain with a fork of an upstream network, in several writes.
 
-use super::{Attempts, Router};
-use crate::{api::WriteError, fork::source::ForkTarget};
+use super::{Attempts, Router, nothing_done};
+use crate::{
+    api::WriteError,
+    fork::source::{ForkTarget, UpstreamError},
+};
 use futures::channel::oneshot;
-use praline_chain::{Rejection, command::Write, genesis_parts};
+use praline_chain::{
+    Rejection,
+    command::{Command, Extension, Write},
+    facts::Facts,
+    genesis_parts,
+    refresh::{Refresh, Refreshed},
+};
+use praline_types::task::block_in_place;
+use std::sync::Arc;
 
 /// The suffix of a replay's error message.
 const FORKED: &str = "the chain has forked before the transaction's block, so fork again";
@@ -11,7 +22,65 @@ const FORKED: &str = "the chain has forked before the transaction's block, so fo
 const WITHOUT_GENESIS: &str =
     "the chain has forked without all accounts of the genesis file, so fork again";
 
+/// The number of attempts to fetch the facts of a refresh. Clients may change further values meanwhile.
+const REFRESH_ROUNDS_MAX: usize = 16;
+
 impl Router {
+    /// Moves a fork to a newer block with its changes; see [`crate::api::Backend::refresh`].
+    pub(crate) async fn refresh(
+        &self,
+        block: Option<String>,
+        is_dry: bool,
+    ) -> Result<Refreshed, WriteError> {
+        let unchanged = |error: UpstreamError| nothing_done(error.into(), "nothing was changed");
+        self.caught_up().await?;
+        if self.fetcher.fork_point().is_none() {
+            return Err(Rejection::InvalidValue(
+                "this chain is no fork, so it cannot move to a newer block".to_owned(),
+            )
+            .into());
+        }
+        let base = self
+            .fetcher
+            .base(ForkTarget {
+                block,
+                ..ForkTarget::default()
+            })
+            .await
+            .map_err(unchanged)?;
+        let mut facts = Facts {
+            block: base.hash,
+            ..Facts::default()
+        };
+        let attempts = Attempts::new(self.environment.request_id());
+        for _ in 0..REFRESH_ROUNDS_MAX {
+            let refresh = Arc::new(Refresh {
+                base: Arc::clone(&base),
+                facts: Arc::new(facts.clone()),
+            });
+            let moved = async {
+                let report = block_in_place(|| self.shared.head().try_refresh(&refresh))?;
+                let command = Command::Extension(Extension::Refresh(Arc::clone(&refresh)));
+                if !is_dry {
+                    self.readable(command.clone()).await?;
+                    self.attempt(&attempts, &command).await?;
+                }
+                Ok(report)
+            };
+            match moved.await {
+                Err(WriteError::Rejected(Rejection::MissingFacts(keys))) => {
+                    match self.fetcher.facts(base.point(), keys).await {
+                        Ok(more) => facts.extend(more),
+                        Err(_) if attempts.may_happen() => return Err(self.unknown_outcome()),
+                        Err(error) => return Err(unchanged(error)),
+                    }
+                }
+                result => return result,
+            }
+        }
+        Err(Rejection::InvalidValue("clients change the fork faster than its values can be read; nothing was changed, so pause them and try again".to_owned()).into())
+    }
+
     /// Replaces the chain with a fork.
     pub(crate) async fn fork(&self, target: ForkTarget) -> Result<(), WriteError> {
         let target = self.allowed_target(target)?;
@@ -89,7 +158,7 @@ impl Router {
 
     /// Applies the settings of this node's config, because a fork restores the first ones. The leader cannot do that
     /// as for a plain reset, because a balance needs facts.
-    async fn write_after_reset(&self) -> Result<(), WriteError> {
+    pub(crate) async fn write_after_reset(&self) -> Result<(), WriteError> {
         for cheat in self.shared.after_reset.get().cloned().unwrap_or_default() {
             // The fork has happened, so no error may say that nothing was changed.
             match self.write(Write::Cheat(cheat).into()).await {

@@ -80,6 +80,16 @@ impl Router {
         message::encode(&(response, pulse)).unwrap_or_default()
     }
 
+    async fn serve_chain(&self, number: u64, request: Bytes) -> Bytes {
+        let Some(chains) = &self.shared.chains else {
+            return Bytes::new();
+        };
+        chains
+            .serve_peer(&self.shared, (number, request), &*self.environment)
+            .await
+            .unwrap_or_default()
+    }
+
     /// Serves a peer's request.
     pub(crate) async fn serve(&self, encoded: &[u8]) -> Bytes {
         let response = match message::decode_with(encoded) {
@@ -131,6 +141,7 @@ impl Router {
                 Some(listener) => listener.respond(message).await,
                 None => Bytes::new(),
             }),
+            Ok((Request::Chain(number, inner), _)) => return self.serve_chain(number, inner).await,
             Ok((Request::ChaosUrls { index, limit_ms }, _)) => {
                 self.wait_for(&self.shared.applied, index, limit_ms).await;
                 Response::ChaosUrls(self.shared.chaos_urls.alive())

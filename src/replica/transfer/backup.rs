@@ -1,7 +1,7 @@
 //! Writes and reads backups: a chain as one stream of bytes for `praline backup`, `restore`, `replay` and `verify`.
 //!
 //! ```text
-//! "PRALINE BACKUP 1\n", or 2 for a chain of which version 0.2.0 would lose a part, or 3 with blocks that lost transactions
+//! "PRALINE BACKUP 1\n", or 2 for a chain of which version 0.2.0 would lose a part, or 3 if 0.3.0 would
 //! frame: the manifest, JSON on one line: the chain spec, its head, the log index
 //! frames: the archive's canonical snapshot (see `chain::archive`), pieces of at most 1 MiB, each with its own checksum
 //! frame of length 0
@@ -11,7 +11,8 @@
 //! ```
 //!
 //! *Invariants.* Equal chains at equal log indexes give equal bytes on every node, because parts that differ between
-//! nodes are left out and created again: the indexes of blocks and the record of the consensus. Memory holds only a few
+//! nodes are left out and created again: the indexes of blocks and the record of the consensus. Named chains are
+//! copied as the node stores them, so their bytes differ. Memory holds only a few
 //! chunks at a time. A backup's only readable secret is a random mnemonic, which no config has. Clients' keys are
 //! encrypted (`chain::keyring`). A truncated or changed backup is detected before it is used. Files and sockets do not
 //! belong here.
@@ -22,6 +23,7 @@ use praline_chain::{
     Chain, CheckpointError, CheckpointSummary,
     appendix::{Appendix, identity::Instance},
     archive::{Archive, StoreError},
+    catalogue::Catalogue,
     spec::ChainSpec,
     without_plain_keys,
 };
@@ -146,15 +148,39 @@ pub fn backup_of_cluster(
     if let Some(cluster) = cluster {
         chain = Instance::carry(&chain, cluster)?;
     }
-    let magic = if Appendix::lacks_transactions(&chain)? {
+    let catalogue = Catalogue::read(&chain)?;
+    let magic = if Appendix::lacks_transactions(&chain)? || catalogue.is_some() {
         MAGIC_3
     } else if Appendix::is_needed_by(&chain)? {
         MAGIC_2
     } else {
         MAGIC
     };
-    let chunks = snapshot.backup_chunks(WireStored::portable(position, chain))?;
+    let listed = move |number| {
+        catalogue
+            .as_ref()
+            .is_some_and(|catalogue| catalogue.get(number).is_some())
+    };
+    let chunks = snapshot.backup_chunks_with(
+        WireStored::portable(position, chain),
+        listed,
+        named_without_plain_keys,
+    )?;
     Ok(sealed(*magic, manifest, chunks))
+}
+
+/// Returns a named chain's stored checkpoint with encrypted private keys.
+fn named_without_plain_keys(stored: &[u8]) -> Result<Vec<u8>, StoreError> {
+    let damaged = |error: &dyn std::fmt::Display| {
+        StoreError::Backend(format!("a named chain cannot be read: {error}"))
+    };
+    let (wire, _) = WireStored::decode(stored).map_err(|error| damaged(&error))?;
+    let chain = without_plain_keys(&wire.chain).map_err(|error| damaged(&error))?;
+    Ok(WireStored::encoded(
+        wire.applied_state().position,
+        Vec::new(),
+        chain,
+    ))
 }
 
 /// Frames the chunks and appends their hash.
@@ -340,6 +366,21 @@ pub fn stored_chain(
 ) -> Result<Option<(Chain, AppliedState)>, StartError> {
     let loaded = load(spec, archive)?;
     Ok(loaded.map(|(chain, stored, _)| (chain, stored)))
+}
+
+/// Returns a named chain of a stored main chain with its archive; `None` if nothing of it is stored.
+#[doc(hidden)]
+pub fn stored_named_chain(
+    main: &Chain,
+    archive: &Archive,
+    number: u64,
+) -> Result<Option<(Chain, Archive)>, StartError> {
+    let Some(listing) = main.catalogue().get(number) else {
+        return Ok(None);
+    };
+    let own = Archive::new(archive.nest().store(number)?);
+    let loaded = load(&Arc::new(listing.spec(main.configured_spec())), &own)?;
+    Ok(loaded.map(|(chain, ..)| (chain, own)))
 }
 
 fn read_frame(input: &mut impl Read, limit: usize) -> Result<Vec<u8>, BackupError> {

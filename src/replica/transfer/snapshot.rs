@@ -1,5 +1,6 @@
 //! Encodes snapshots of the archive for peers, and the data beside the chain in a checkpoint. Loads the stored chain.
 
+use crate::chains::ChainSet;
 use alloy::primitives::Bytes;
 use praline_chain::{
     Chain, ChainPoint, CheckpointError, Positions,
@@ -38,6 +39,8 @@ pub(crate) struct StoredChain {
     pub(crate) chain: Arc<Chain>,
     pub(crate) stored: AppliedState,
     pub(crate) positions: Positions,
+    /// The named chains, if this is the main chain. They are flushed before it.
+    pub(crate) chains: Option<Arc<ChainSet>>,
 }
 
 /// The wire form of a checkpoint. New fields belong at the end of [`Trailer`]: release 9bdc5ad writes none, and ignores
@@ -107,6 +110,9 @@ impl Checkpoint for StoredChain {
     }
 
     fn write_parts(&self, store: &dyn Store, batch: &mut Batch) -> Result<(), StoreError> {
+        if let (Some(chains), Some(at)) = (&self.chains, self.stored.position) {
+            chains.flush(self.chain.catalogue(), at.index, batch)?;
+        }
         self.chain.write_parts(store, batch)
     }
 
@@ -116,6 +122,16 @@ impl Checkpoint for StoredChain {
 }
 
 impl StoredChain {
+    /// Returns the checkpoint of a chain that no entry has made.
+    pub(crate) fn unapplied(chain: Arc<Chain>, positions: Positions) -> Self {
+        Self {
+            chain,
+            stored: AppliedState::default(),
+            positions,
+            chains: None,
+        }
+    }
+
     /// Returns the checkpoint around an encoded chain.
     fn around(&self, chain: Vec<u8>) -> Vec<u8> {
         let bytes = WireStored::encoded(self.stored.position, self.stored.record.clone(), chain);

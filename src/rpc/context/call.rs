@@ -33,6 +33,9 @@ use std::{
 };
 use tokio::sync::{OnceCell, SemaphorePermit};
 
+/// The URL path prefix of all named chains.
+pub(crate) const CHAIN_PREFIX: &str = "/chain/";
+
 /// The number of attempts to pin an archive while the chain is replaced.
 const PIN_ATTEMPTS_MAX: u32 = 100;
 
@@ -161,8 +164,13 @@ impl Call {
         self.caller.quota.upstream.acquire().await.ok()
     }
 
-    /// Returns the full URL of a path such as `/branch/a`, as seen by the client.
+    /// Returns the full URL of a path such as `/branch/a` below this call's chain, as seen by the client.
     pub(crate) fn url_of(&self, path: &str) -> String {
+        self.url_at(self.chain_name(), path)
+    }
+
+    /// Does the same for a named chain, or for the main chain.
+    pub(crate) fn url_at(&self, chain: Option<&str>, path: &str) -> String {
         let configured = || {
             let status = self.backend.status();
             let own = status
@@ -175,7 +183,10 @@ impl Call {
         let server = self.caller.server_url.as_deref();
         let server = server.map_or_else(configured, str::to_owned);
         let main = self.node.path.as_deref().unwrap_or_default();
-        format!("{server}{}{path}", main.trim_end_matches('/'))
+        let chain = chain
+            .map(|name| [CHAIN_PREFIX, name].concat())
+            .unwrap_or_default();
+        format!("{server}{}{chain}{path}", main.trim_end_matches('/'))
     }
 
     /// Returns the printer for executions of this call.

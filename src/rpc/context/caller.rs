@@ -10,8 +10,12 @@ use super::{
     quota::Quota,
     session::Session,
 };
-use crate::protocol::limits::Group;
-use praline_chain::tokens::{Role, Token};
+use crate::protocol::{error::RpcError, limits::Group};
+use praline_chain::{
+    Chain,
+    catalogue::{MAIN, Scope},
+    tokens::{Role, Token},
+};
 use praline_replica::api::Backend;
 use std::sync::Arc;
 use tokio::sync::Semaphore;
@@ -59,6 +63,24 @@ impl Caller {
         }
     }
 
+    /// Returns the chains that its token reaches; `None`: all.
+    pub(crate) fn scope(&self) -> Option<&Scope> {
+        self.grant.as_ref()?.scope.as_ref()
+    }
+
+    /// Refuses a chain that its token does not reach. `None` stands for the main chain.
+    pub(crate) fn check_chain(&self, name: Option<&str>) -> Result<(), RpcError> {
+        match self.scope() {
+            Some(scope) if !scope.contains(name.unwrap_or(MAIN)) => {
+                Err(RpcError::unauthorized(format!(
+                    "this token reaches only the chains {}, at /chain/NAME",
+                    scope.patterns().join(", ")
+                )))
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// Returns the same caller on a connection with subscriptions.
     pub(crate) fn with_session(self, session: &Arc<Session>) -> Self {
         Self {
@@ -73,6 +95,7 @@ impl Caller {
 #[debug("Grant({})", token.name)]
 pub(crate) struct Grant {
     token: Token,
+    scope: Option<Scope>,
     /// The backend whose chain stores the token. The caller may be using another chain, such as a branch.
     issuer: Arc<dyn Backend>,
 }
@@ -80,24 +103,23 @@ pub(crate) struct Grant {
 impl Grant {
     /// Looks up a token by its secret in the member's locally applied chain.
     pub(crate) fn find(secret: &[u8], issuer: &Arc<dyn Backend>) -> Option<Self> {
-        Some(Self {
-            token: issuer.local().tokens().find(secret)?.clone(),
-            issuer: Arc::clone(issuer),
-        })
+        let chain = issuer.local();
+        Some(Self::new(chain.tokens().find(secret)?, &chain, issuer))
     }
 
     /// Looks up a token that another member has checked.
     pub(crate) fn named(name: &str, issuer: &Arc<dyn Backend>) -> Option<Self> {
-        let token = issuer
-            .local()
-            .tokens()
-            .iter()
-            .find(|token| token.name == name)?
-            .clone();
-        Some(Self {
-            token,
+        let chain = issuer.local();
+        let token = chain.tokens().iter().find(|token| token.name == name)?;
+        Some(Self::new(token, &chain, issuer))
+    }
+
+    fn new(token: &Token, chain: &Chain, issuer: &Arc<dyn Backend>) -> Self {
+        Self {
+            token: token.clone(),
+            scope: chain.catalogue().scope(&token.name).cloned(),
             issuer: Arc::clone(issuer),
-        })
+        }
     }
 
     pub(crate) fn name(&self) -> &str {

@@ -21,7 +21,7 @@ use creations::{Creation, Creations};
 use keeper::Inbox;
 use live::{Live, Patience};
 use parking_lot::Mutex;
-use praline_chain::view::View;
+use praline_chain::{archive::Archive, view::View};
 use praline_replica::api::Backend;
 use praline_solidity::{Directories, Index, Project};
 use remembered::Remembered;
@@ -64,6 +64,14 @@ impl Contracts {
     /// Names the backend of the main chain.
     pub(super) fn attach(&self, main: &Arc<dyn Backend>) {
         self.main.get_or_init(|| Arc::downgrade(main));
+    }
+
+    /// Lets the keeper see the codes that come onto a chain and its branches, if the node has directories.
+    pub(crate) fn watch(&self, archive: &Archive) {
+        if self.directories().is_some() {
+            let inbox = Arc::clone(&self.inbox);
+            archive.watch_codes(Box::new(move |code| inbox.add(code)));
+        }
     }
 
     /// Returns the backend of the main chain, while the server runs.

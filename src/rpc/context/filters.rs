@@ -94,6 +94,8 @@ enum Source {
     Main(EventBus),
     /// A branch calls [`Filters::push`].
     Branch(BranchHandle),
+    /// So does a named chain.
+    Named,
 }
 
 /// The filters of one chain. They are removed on drop.
@@ -137,6 +139,27 @@ impl Filters {
         }
     }
 
+    /// Creates an empty set for a named chain, with its own list of events. The number of filters has one limit.
+    pub(crate) fn apart(&self, limits: &Limits) -> Self {
+        Self {
+            store: Arc::new(Mutex::new(Store::new(limits.filter_bytes))),
+            chain: MAIN,
+            source: Source::Named,
+            rooms: self.rooms.clone(),
+            host: Arc::clone(&self.host),
+            ..*self
+        }
+    }
+
+    /// Returns whether the chain or one of its branches has a filter that has not expired.
+    pub(crate) fn is_used(&self) -> bool {
+        let (now, store) = (self.host.uptime(), self.store.lock());
+        let chains = store.chains().into_iter().filter_map(|id| store.get(id));
+        chains
+            .flat_map(|chain| chain.filters.values())
+            .any(|filter| now.saturating_sub(filter.used) < self.idle)
+    }
+
     /// Returns the function with which the main chain moves each event from its channel to the filters.
     pub(crate) fn hook(&self) -> EventHook {
         let store = Arc::downgrade(&self.store);
@@ -147,7 +170,7 @@ impl Filters {
         })
     }
 
-    /// Takes an event of a branch.
+    /// Takes an event of a branch or of a named chain.
     pub(crate) fn push(&self, event: &ChainEvent) {
         self.store.lock().push(self.chain, event);
     }
@@ -212,6 +235,7 @@ impl Filters {
             }
             // Missed blocks may become a range, of which the filter would get the last one only.
             Source::Branch(branch) => (*filter.kind == FilterKind::Blocks).then(|| branch.watch()),
+            Source::Named => None,
         };
         store.change(self.chain, |chain| {
             filter.next = chain.end;

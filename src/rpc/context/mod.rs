@@ -30,11 +30,13 @@ use crate::protocol::error::RpcError;
 use cluster_watch::ClusterWatch;
 use event_bus::EventBus;
 use filters::Filters;
-use node::Node;
+use node::{Node, WeakUrls};
 use praline_chain::Chain;
 use praline_replica::{
-    api::Backend,
+    api::{Backend, ChainEvent},
     branch::{BranchHandle, Watcher},
+    chains::NamedChain,
+    peers::Peers,
 };
 use report::{printer::ExecutionPrinter, request_log::RequestLog};
 use std::{sync::Arc, time::Duration};
@@ -45,7 +47,7 @@ const BRANCH_BYTES_PER_REAL_BLOCK: usize = 16 << 10;
 /// The number of blocks that it builds under any such limit.
 const BRANCH_REAL_BLOCKS_MIN: u64 = 256;
 
-/// The state that all calls to one chain share: the main chain, or a branch.
+/// The state that all calls to one chain share: the main chain, a named one, or a branch of either.
 #[derive(derive_more::Debug)]
 #[debug("Context(backend: {backend:?})")]
 pub(crate) struct Context {
@@ -56,14 +58,20 @@ pub(crate) struct Context {
     pub(crate) printer: ExecutionPrinter,
     /// The subscriptions to the state of the cluster.
     pub(crate) cluster: ClusterWatch,
-    /// The name of the branch, or `None` for the main chain.
+    /// The named chain that this is, or is a branch of.
+    pub(crate) named: Option<Arc<NamedChain>>,
+    /// The URLs of that chain or of the main chain, which own this context.
+    pub(crate) urls: WeakUrls,
+    /// The servers of that chain at the other members; see [`Self::peers`].
+    peers: Option<Peers>,
+    /// The name of the branch, or `None` for a replicated chain.
     pub(crate) branch: Option<String>,
     /// The size and the mining of a branch.
     pub(crate) handle: Option<BranchHandle>,
     /// The uptime at which the branch was created or last reset, which distinguishes its histories. Zero for the main
     /// chain.
     pub(crate) branch_started: Duration,
-    /// Whether this chain is a branch that was deleted or reset.
+    /// Whether this is a branch that was deleted or reset, or a named chain that has left the memory.
     is_closed: watch::Sender<bool>,
 }
 
@@ -83,6 +91,9 @@ impl Context {
         }
         Self {
             filters,
+            named: None,
+            urls: node.urls.clone(),
+            peers: node.peers.clone(),
             node: Arc::new(node),
             backend,
             events,
@@ -95,12 +106,60 @@ impl Context {
         }
     }
 
+    /// Creates the context of a named chain of the same node.
+    pub(crate) fn for_named(
+        &self,
+        chain: &Arc<NamedChain>,
+        backend: Arc<dyn Backend>,
+        urls: WeakUrls,
+    ) -> Self {
+        if let Some(meter) = self.node.meter() {
+            meter.observe(&*backend);
+        }
+        self.node.contracts.watch(backend.archive());
+        Self {
+            filters: self.filters.apart(&self.node.limits),
+            node: Arc::clone(&self.node),
+            events: EventBus::default(),
+            printer: self.printer.beside(chain.name()),
+            cluster: ClusterWatch::default(),
+            named: Some(Arc::clone(chain)),
+            urls,
+            peers: backend.peers(),
+            backend,
+            branch: None,
+            handle: None,
+            branch_started: Duration::ZERO,
+            is_closed: watch::Sender::default(),
+        }
+    }
+
+    /// Returns the name of the named chain that this is, or is a branch of.
+    pub(crate) fn chain_name(&self) -> Option<&str> {
+        // The constant keeps named chains out of the node for tabs.
+        self.named
+            .as_deref()
+            .filter(|_| cfg!(feature = "server"))
+            .map(NamedChain::name)
+    }
+
+    /// Returns the other members' servers of this chain, or of the one from which this branch stems.
+    pub(crate) fn peers(&self) -> Option<&Peers> {
+        self.peers.as_ref().filter(|_| cfg!(feature = "server"))
+    }
+
+    /// Passes on an event of a branch or of a named chain.
+    pub(crate) fn deliver(self: &Arc<Self>, event: ChainEvent) {
+        self.filters.push(&event);
+        report::printing::happened(self, &event);
+        self.events.send(event);
+    }
+
     /// Creates the context of a branch of the same node.
     pub(crate) fn for_branch(
         &self,
         name: &str,
         backend: Arc<dyn Backend>,
-        events: EventBus,
         handle: BranchHandle,
     ) -> Self {
         if let Some(meter) = self.node.meter() {
@@ -110,9 +169,16 @@ impl Context {
             filters: self.filters.beside(handle.clone()),
             node: Arc::clone(&self.node),
             backend,
-            events,
-            printer: self.printer.beside(name),
+            events: EventBus::default(),
+            printer: self.printer.beside(
+                &self
+                    .chain_name()
+                    .map_or_else(|| name.to_owned(), |chain| format!("{chain}/{name}")),
+            ),
             cluster: ClusterWatch::default(),
+            named: self.named.clone(),
+            urls: self.urls.clone(),
+            peers: self.peers.clone(),
             branch: Some(name.to_owned()),
             handle: Some(handle),
             branch_started: self.node.host.uptime(),
@@ -156,12 +222,12 @@ impl Context {
         }
     }
 
-    /// Ends the connections of a branch.
+    /// Ends the connections of a branch or of a named chain.
     pub(crate) fn close(&self) {
         self.is_closed.send_replace(true);
     }
 
-    /// Returns whether this chain is a branch that was deleted or reset.
+    /// Returns whether [`Self::close`] was called.
     pub(crate) fn is_closed(&self) -> bool {
         *self.is_closed.borrow()
     }

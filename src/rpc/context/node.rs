@@ -79,9 +79,12 @@ pub(crate) struct Node {
     pub(crate) faults: Option<Arc<Control>>,
     /// Restarts killed members of this process.
     pub(crate) restart: Option<Restart>,
-    /// The server's branches and chaos URLs, which own this node. Only the `endpoint` layer reads them.
-    pub(crate) urls: Weak<Urls>,
+    /// The URLs of the main chain, which own this node.
+    pub(crate) urls: WeakUrls,
 }
+
+/// The URLs of a chain. Only the `endpoint` layer reads them.
+pub(crate) type WeakUrls = Weak<Urls>;
 
 impl Node {
     /// Creates a node with default rights, and without optional parts.

@@ -1,6 +1,6 @@
 //! Responds to a message: finds the method of each call, runs it behind the layers, and confines a panic to its call.
 
-use super::{Endpoint, layer::Next, log, relay};
+use super::{Endpoint, chains, layer::Next, log, relay};
 #[cfg(feature = "server")]
 use crate::context::work::aside;
 use crate::{
@@ -128,7 +128,8 @@ impl Endpoint {
         if !caller.is_quiet {
             context.request_log().called(name);
         }
-        if let Err(error) = context.node.policy.check(name, method.access, caller) {
+        let allowed = context.node.policy.check(name, method.access, caller);
+        if let Err(error) = chains::check_scope(name, context, caller).and(allowed) {
             return self.refusal(error);
         }
         #[cfg(feature = "server")]
@@ -228,7 +229,7 @@ impl Endpoint {
         let span = tracing::debug_span!("rpc", method = name);
         let next = Next::new(&self.layers, method, params);
         let running =
-            match self.context.node.peers().filter(|_| relay::concerns(name)) {
+            match self.context.peers().filter(|_| relay::concerns(name)) {
                 Some(peers) => Box::pin(async move {
                     relay::run(&call, peers, params, next.run(call.clone())).await
                 })

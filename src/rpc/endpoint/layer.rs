@@ -70,6 +70,8 @@ pub(crate) enum SocketFault {
 pub(crate) enum Closed {
     #[error("the branch was deleted or reset")]
     BranchEnded,
+    #[error("the chain was deleted, or is being copied from the leader")]
+    ChainEnded,
     #[error("the chaos URL was deleted")]
     ChaosEnded,
     #[error("injected fault")]

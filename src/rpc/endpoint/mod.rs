@@ -1,7 +1,8 @@
 //! The target of a URL: a chain, and the layers (middleware) in front of its methods.
 //!
 //! ```text
-//! urls               the endpoints of a server: the main chain, branches/ and chaos/ URLs
+//! urls               the endpoints of a chain: its own, and those of its branches/ and chaos/ URLs
+//! chains             named chains, each with such endpoints
 //! layer              the hooks; rpc_fault and chaos/ implement them
 //! dispatch, batch    turn a message into its response
 //! relay              calls about the URLs of other members
@@ -13,6 +14,7 @@
 
 mod batch;
 pub(crate) mod branches;
+pub(crate) mod chains;
 pub mod chaos;
 mod dispatch;
 pub(crate) mod embedded;
@@ -127,7 +129,12 @@ impl Endpoint {
 
     /// Waits until the chain has ended, or a layer closes the WebSocket connections.
     pub(crate) async fn closed(&self) -> Closed {
-        let ended = self.context.closed().map(|()| Closed::BranchEnded).boxed();
+        let reason = if self.context.branch.is_some() {
+            Closed::BranchEnded
+        } else {
+            Closed::ChainEnded
+        };
+        let ended = self.context.closed().map(|()| reason).boxed();
         let layers = self.layers.iter().map(|layer| layer.closed());
         select_all(layers.chain([ended])).await.0
     }

@@ -1,6 +1,6 @@
 //! Lists all methods: those of a chain, and those that create and delete endpoints.
 
-use super::{branches, chaos, relay};
+use super::{branches, chains, chaos, relay};
 use crate::{
     context::call::{Call, RpcResult},
     methods::{
@@ -17,6 +17,7 @@ const METHODS: &[Method] = methods![
 
 static TABLES: &[&[Method]] = &[
     branches::methods::METHODS,
+    chains::METHODS,
     chaos::methods::METHODS,
     relay::METHODS,
     METHODS,

@@ -50,11 +50,16 @@ impl Urls {
             let mut grant = None;
             if let Some(token) = &relayed.token {
                 // The token may be newer than this member's chain. Without a majority, it counts as it is known.
-                grant = Grant::named(token, &context.backend);
+                let issuer = context
+                    .node
+                    .contracts
+                    .main()
+                    .unwrap_or_else(|| Arc::clone(&context.backend));
+                grant = Grant::named(token, &issuer);
                 if grant.is_none() {
                     context.chain().await?;
                     grant = Some(
-                        Grant::named(token, &context.backend)
+                        Grant::named(token, &issuer)
                             .ok_or_else(|| RpcError::unauthorized("the token was revoked"))?,
                     );
                 }
@@ -119,7 +124,7 @@ pub(super) async fn run(
             ask_all(peers, &message(), QUICK).collect().await,
         );
     }
-    let is_own = |name: &Name| Urls::of(&call.node).is_none_or(|urls| urls.has(name));
+    let is_own = |name: &Name| Urls::of(&call.context).is_none_or(|urls| urls.has(name));
     let (named, new) = params
         .and_then(|params| names_in(call.method, params))
         .unwrap_or_default();
@@ -231,7 +236,7 @@ async fn statuses(call: Call) -> RpcResult {
     let mut all = vec![
         json!({"node": call.backend.status().name, "status": parsed(status_json(&call).as_bytes())}),
     ];
-    if let Some(peers) = call.node.peers() {
+    if let Some(peers) = call.peers() {
         let message = message(&call, "cluster_status", None);
         let responses =
             ask_all::<Outcome>(peers, &message, QUICK).map(|(peer, status)| (peer.id, status));

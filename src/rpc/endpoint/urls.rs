@@ -1,4 +1,4 @@
-//! Keeps the endpoints of a server: the main chain, its branches and its chaos URLs.
+//! Keeps the endpoints of a replicated chain: its own, and those of its branches and chaos URLs.
 
 use super::{
     Endpoint,
@@ -9,14 +9,21 @@ use crate::{
     context::{Context, node::Node},
     methods::status_json,
 };
-use std::sync::{Arc, Weak};
+use parking_lot::Mutex;
+use praline_replica::chains::NamedChain;
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Weak},
+};
 
-/// All endpoints of a server. The server owns them, so branches and chaos URLs stop with it.
+/// All endpoints of a replicated chain. The server owns those of the main chain, so branches and chaos URLs stop with it.
 #[derive(Debug)]
 pub(crate) struct Urls {
     pub(crate) main: Arc<Endpoint>,
     pub(crate) branches: Branches,
     pub(crate) providers: Providers,
+    /// The main chain has those of the named chains in memory, by their numbers.
+    named: Mutex<BTreeMap<u64, Arc<Self>>>,
 }
 
 impl Urls {
@@ -27,14 +34,64 @@ impl Urls {
             Self {
                 branches: Branches::new(&node.limits),
                 providers: Providers::default(),
+                named: Mutex::default(),
                 main: Arc::new(Endpoint::new(Arc::new(main(node)))),
             }
         })
     }
 
-    /// Returns the URLs of a node; `None` if it has no server, as in a browser tab.
-    pub(crate) fn of(node: &Node) -> Option<Arc<Self>> {
-        node.urls.upgrade()
+    /// Returns the URLs to which a chain or a branch belongs; `None` without a server, as in a browser tab.
+    pub(crate) fn of(context: &Context) -> Option<Arc<Self>> {
+        context.urls.upgrade()
+    }
+
+    /// Adds the URLs of a named chain to those of the main chain.
+    pub(crate) fn add_named(&self, chain: &Arc<NamedChain>) -> Option<Arc<Self>> {
+        let backend = Arc::new(chain.replica().ok()?);
+        let urls = Arc::new_cyclic(|urls: &Weak<Self>| Self {
+            main: Arc::new(Endpoint::new(Arc::new(self.main.context().for_named(
+                chain,
+                backend,
+                urls.clone(),
+            )))),
+            branches: self.branches.beside(),
+            providers: Providers::default(),
+            named: Mutex::default(),
+        });
+        let context = Arc::downgrade(urls.main.context());
+        chain.send_events_to(Box::new(move |event| {
+            if let Some(context) = context.upgrade() {
+                context.deliver(event);
+            }
+        }));
+        self.named.lock().insert(chain.number(), Arc::clone(&urls));
+        Some(urls)
+    }
+
+    /// Ends the URLs of a named chain, with their sockets.
+    pub(crate) fn remove_named(&self, chain: &NamedChain) {
+        let removed = self.named.lock().remove(&chain.number());
+        if let Some(urls) = removed {
+            urls.branches.clear();
+            urls.main.context().close();
+        }
+    }
+
+    /// Returns the URLs of a named chain in memory.
+    pub(crate) fn named(&self, chain: &NamedChain) -> Option<Arc<Self>> {
+        self.named.lock().get(&chain.number()).cloned()
+    }
+
+    fn all_named(&self) -> Vec<Arc<Self>> {
+        self.named.lock().values().cloned().collect()
+    }
+
+    /// Returns whether a client holds anything of this chain: a request, a socket, a branch, a chaos URL or a filter.
+    fn is_held(&self) -> bool {
+        Arc::strong_count(&self.main) > 1
+            || !self.branches.is_empty()
+            || !self.providers.all().is_empty()
+            || self.main.context().filters.is_used()
     }
 
     /// Returns the plain endpoint of a branch, or of the main chain.
@@ -65,7 +122,11 @@ impl Urls {
         for chain in branches.iter().chain([self.main.context()]) {
             is_subscribed |= chain.cluster.update(|| status_json(chain));
         }
-        is_subscribed
+        self.all_named()
+            .iter()
+            .fold(is_subscribed, |is_subscribed, named| {
+                named.publish_status() | is_subscribed
+            })
     }
 
     /// Removes expired filters, branches and chaos URLs, and frees what subscribers of branches have left.
@@ -75,5 +136,13 @@ impl Urls {
             .map(|_, _, branch| branch.events.free_unused());
         self.branches.expire(self.main.node().host.uptime());
         self.providers.tick();
+        for urls in self.all_named() {
+            urls.tick();
+            let context = urls.main.context();
+            context.events.free_unused();
+            if let Some(chain) = context.named.as_ref().filter(|_| urls.is_held()) {
+                chain.touch();
+            }
+        }
     }
 }

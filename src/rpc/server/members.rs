@@ -1,4 +1,4 @@
-//! Serves the other members' servers, and keeps this one's view of their filters and rules.
+//! Serves the other members' servers of a chain, and keeps this one's view of their filters and rules.
 
 use super::{
     serve_http,
@@ -39,9 +39,9 @@ struct ForMembers {
     lacks_filters: Notify,
 }
 
-/// Serves the other members until the server stops.
+/// Serves the other members until the server stops, or a named chain leaves the memory.
 pub(super) fn start(shared: &Arc<Shared>, connections: &Arc<Semaphore>) {
-    let Some(peers) = shared.main().node.peers() else {
+    let Some(peers) = shared.main().peers() else {
         return;
     };
     let server = Arc::new(ForMembers {
@@ -71,7 +71,8 @@ pub(super) fn start(shared: &Arc<Shared>, connections: &Arc<Semaphore>) {
             () = stopped(&mut stop) => {}
             () = server.keep_filters() => {}
             () = reporting => {}
-            () = comparing => {}
+            () = comparing, if context.named.is_none() => {}
+            () = context.closed() => {}
         }
     });
 }

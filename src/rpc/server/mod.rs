@@ -3,6 +3,7 @@
 //!
 //! The content of messages does not belong here.
 
+mod chains;
 pub(crate) mod config;
 mod contracts;
 mod host;
@@ -163,6 +164,7 @@ pub(super) async fn start(
     let connections = Arc::new(Semaphore::new(max_connections as usize));
     let ipc_connections = Arc::new(Semaphore::new(max_connections as usize));
     members::start(&shared, &connections);
+    chains::start(&shared, &connections);
     tokio::spawn(tick(Arc::clone(&urls), stopped));
     let (ipc, file) = start_ipc(config.ipc.as_deref(), &shared, &ipc_connections)?.unzip();
     let accepting = listeners.into_iter().map(|listener| {

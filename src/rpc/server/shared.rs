@@ -8,7 +8,7 @@ use crate::{
     server::config::{Allowed, RpcConfig},
 };
 use praline_net::limiter::{ConnectionLimiter, IdleSlot};
-use std::{io, net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
+use std::{io, net::SocketAddr, ops::Deref, path::PathBuf, sync::Arc, time::Duration};
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore, watch},
     time::timeout,
@@ -22,10 +22,24 @@ pub(super) const EVICTION_TIME: Duration = Duration::from_secs(1);
 /// Determines from the addresses of both ends whether a client is on this machine.
 pub(crate) type IsLocal = fn(SocketAddr, Option<SocketAddr>) -> bool;
 
-/// The state that connections share.
+/// The state that connections share, with the URLs of one chain: the main chain, or the one that a path names.
 #[derive(Debug)]
 pub(super) struct Shared {
     pub(super) urls: Arc<Urls>,
+    common: Arc<Common>,
+}
+
+impl Deref for Shared {
+    type Target = Common;
+
+    fn deref(&self) -> &Common {
+        &self.common
+    }
+}
+
+/// The part of that state which is equal for all chains.
+#[derive(Debug)]
+pub(super) struct Common {
     /// The memory for large requests in progress, indexed by [`Group`].
     incoming: [Incoming; 3],
     pub(super) origins: Allowed,
@@ -61,8 +75,7 @@ impl Shared {
         let limits = &urls.main.node().limits;
         let incoming =
             |group| Incoming::new(limits.incoming_bytes(group).value.max(limits.request_bytes));
-        Arc::new(Self {
-            urls: Arc::clone(urls),
+        let common = Arc::new(Common {
             incoming: Group::ALL.map(incoming),
             origins: config.origins.clone(),
             hosts: config.hosts.clone(),
@@ -77,10 +90,18 @@ impl Shared {
             remote_permits: Arc::new(Semaphore::new((limits.connections / 2).max(1))),
             backups: Arc::new(Semaphore::new(limits.backups)),
             streams: Streams::new(limits.send),
-        })
+        });
+        let urls = Arc::clone(urls);
+        Arc::new(Self { urls, common })
     }
 
-    /// Returns the context of the main chain.
+    /// Returns the same state for a named chain.
+    pub(super) fn for_chain(&self, urls: Arc<Urls>) -> Arc<Self> {
+        let common = Arc::clone(&self.common);
+        Arc::new(Self { urls, common })
+    }
+
+    /// Returns the context of the chain, of which the others in [`Self::urls`] are branches.
     pub(super) fn main(&self) -> &Arc<Context> {
         self.urls.main.context()
     }

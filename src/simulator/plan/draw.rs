@@ -112,6 +112,7 @@ impl ClusterConfig {
             is_amsterdam: false,
             kept_blocks: None,
             kept_seconds: None,
+            has_chains: false,
         }
     }
 }
@@ -215,6 +216,7 @@ impl RunPlan {
         let has_rare = has(Condition::AllWrites, RARE_STREAM, RARE);
         config.is_amsterdam = has(Condition::Amsterdam, AMSTERDAM_STREAM, AMSTERDAM);
         let prunes = has(Condition::Checkpoint, PRUNED_STREAM, PRUNED);
+        config.has_chains = seed >= super::FIRST_SEED_WITH_CHAINS;
         config.kept_blocks = prunes.then_some(1 + seed % 8);
         for number in 0..steps {
             let mut random = Random::new(seed, 1_000 + number);

@@ -56,6 +56,8 @@ pub(crate) struct Common {
     pub(crate) kept_blocks: Option<u64>,
     /// The time that members keep instead. It is longer than a run, so only a wrong clock could prune a block.
     pub(crate) kept_seconds: Option<u64>,
+    /// Whether members serve named chains.
+    pub(crate) has_chains: bool,
     /// The newest blocks, for `view`.
     pub(crate) newest: NewestBlocks,
 }
@@ -258,6 +260,11 @@ pub(crate) async fn start(
     running
         .replica
         .set_keep_history(KeepHistory::new(window, None));
+    if common.has_chains {
+        running
+            .replica
+            .run_chains(crate::workload::chains::settings(owner.node));
+    }
     executor::spawn(flush(running.archive, owner));
     executor::spawn(watch(running.consensus.clone(), owner));
     Ok(Process {

@@ -1,27 +1,91 @@
 //! Describes transactions and call trees for a terminal.
 
-use super::{Creation, Decoded, Decoder};
+use super::{Creation, Decoded, Decoder, Unit};
 use crate::{
     Cause, StackTrace,
-    values::{Argument, Notation},
+    values::{Argument, Notation, Value},
 };
-use alloy::primitives::{Address, Bytes, LogData, U256, hex, utils::format_ether};
+use alloy::primitives::{
+    Address, Bytes, LogData, U256, hex,
+    utils::{format_ether, format_units},
+};
 use praline_chain::evm::trace::tree::{NamedCall, TreeNames};
 
 /// The limit on the characters of a call's arguments.
 const ARGUMENTS_MAX: usize = 1_000;
+
+/// The functions and errors of a token whose numbers are amounts of it.
+const WITH_AMOUNTS: [&str; 12] = [
+    "transfer",
+    "transferFrom",
+    "approve",
+    "permit",
+    "mint",
+    "burn",
+    "burnFrom",
+    "increaseAllowance",
+    "decreaseAllowance",
+    "ERC20InsufficientBalance",
+    "ERC20InsufficientAllowance",
+    "ERC20ExceededCap",
+];
+/// The limit on the length of a symbol, which any contract chooses.
+const SYMBOL_MAX: usize = 16;
 
 /// Writes texts with the names of contracts and of dev accounts.
 #[derive(Debug)]
 pub struct Narrative<'a> {
     decoder: Decoder<'a>,
     accounts: &'a [Address],
+    has_units: bool,
 }
 
 impl<'a> Narrative<'a> {
     /// `accounts` are the dev accounts, in their order.
     pub fn new(decoder: Decoder<'a>, accounts: &'a [Address]) -> Self {
-        Self { decoder, accounts }
+        Self {
+            decoder,
+            accounts,
+            has_units: false,
+        }
+    }
+
+    /// Writes the amounts of a token with its decimals, and the highest number as `max`: for a reader, not for a tool.
+    #[must_use]
+    pub fn with_units(self, has_units: bool) -> Self {
+        Self { has_units, ..self }
+    }
+
+    /// Returns the arguments of an item of a contract as they are shown.
+    fn in_units(
+        &self,
+        contract: Option<Address>,
+        item: &str,
+        mut arguments: Vec<Argument>,
+    ) -> Vec<Argument> {
+        if !self.has_units {
+            return arguments;
+        }
+        let unit = contract
+            .filter(|_| WITH_AMOUNTS.contains(&item))
+            .map(|token| self.decoder.unit(token));
+        for Argument { param, value } in &mut arguments {
+            let (Value::Number(digits), "uint256") = (value, param.ty.as_str()) else {
+                continue;
+            };
+            let name = param.name.to_lowercase();
+            let is_amount = !["deadline", "nonce", "id"]
+                .iter()
+                .any(|other| name.ends_with(other));
+            match (digits.parse(), &unit) {
+                (Ok(U256::MAX), _) => "max".clone_into(digits),
+                (Ok(number), Some(unit)) if is_amount && let Some(text) = amount(number, unit) => {
+                    *digits = text;
+                }
+                _ => {}
+            }
+        }
+        arguments
     }
 
     /// Describes a transaction or a call in one line: `Router.route(amount: 5) with 1 ETH from Account 0`.
@@ -56,7 +120,12 @@ impl<'a> Narrative<'a> {
         let Cause::CustomError { name, arguments } = &trace.cause else {
             return trace.to_string();
         };
-        let shown = Notation::Labelled(&|address| self.name(address)).list(arguments);
+        let arguments = self.in_units(
+            trace.frames.first().and_then(|frame| frame.address),
+            name,
+            arguments.clone(),
+        );
+        let shown = Notation::Labelled(&|address| self.name(address)).list(&arguments);
         trace.text_with(format!("reverted with {name}({shown})"))
     }
 
@@ -82,7 +151,10 @@ impl<'a> Narrative<'a> {
             None => (hex::encode_prefixed(selector), None),
         };
         match (arguments, rest.len()) {
-            (Some(arguments), _) => format!("{name}({})", self.list(&arguments)),
+            (Some(arguments), _) => format!(
+                "{name}({})",
+                self.list(&self.in_units(Some(to), &name, arguments))
+            ),
             (None, 0) => format!("{name}()"),
             (None, 1) => format!("{name}(1 byte)"),
             (None, bytes) => format!("{name}({bytes} bytes)"),
@@ -107,6 +179,21 @@ impl<'a> Narrative<'a> {
         }
         text
     }
+}
+
+/// Returns `2.5 USDX`. Without a plain symbol, the number would look like one of the smallest units.
+fn amount(number: U256, unit: &Unit) -> Option<String> {
+    let is_plain = |symbol: &&str| {
+        (1..=SYMBOL_MAX).contains(&symbol.len())
+            && symbol.bytes().all(|byte| byte.is_ascii_alphanumeric())
+    };
+    let symbol = unit.symbol.as_deref().filter(is_plain)?;
+    let text = format_units(number, unit.decimals?).ok()?;
+    let (whole, fraction) = text.split_once('.').unwrap_or((&text, ""));
+    Some(match fraction.trim_end_matches('0') {
+        "" => format!("{whole} {symbol}"),
+        fraction => format!("{whole}.{fraction} {symbol}"),
+    })
 }
 
 impl TreeNames for Narrative<'_> {

@@ -6,3 +6,4 @@ mod first_hour;
 mod flags;
 mod node_bindings;
 mod operator;
+mod terminal;

@@ -10,6 +10,7 @@ use super::{
     encoding::{Changed, decode_block},
     hold::{Border, Held, Hold},
     horizon::Horizon,
+    nested::inner_key,
     rows::{STEP_ROWS, keys_of_block, keys_of_version, next_rows},
     store::{Batch, Entries, Entry, Order, Store, StoreError, Table},
 };
@@ -31,9 +32,15 @@ pub(super) fn attic_key(copy: u64, table: u8, key: &[u8]) -> Vec<u8> {
     [PREFIX, &copy.to_be_bytes()[..], &[table][..], key].concat()
 }
 
-/// Returns whether an entry is in the attic.
+/// Returns whether an entry is in the attic, or in that of a named chain.
 pub(super) fn is_in_attic(entry: &Result<Entry, StoreError>) -> bool {
-    matches!(entry, Ok((Table::Meta, key, _)) if key.starts_with(PREFIX))
+    matches!(entry, Ok((Table::Meta, key, _)) if is_attic_key(key))
+}
+
+/// Does the same for a key of [`Table::Meta`].
+pub(super) fn is_attic_key(key: &[u8]) -> bool {
+    let inner = inner_key(key).filter(|(_, table, _)| *table == Table::Meta as u8);
+    inner.map_or(key, |(.., key)| key).starts_with(PREFIX)
 }
 
 /// The branches of a store, and their copies.
@@ -229,8 +236,9 @@ impl Attic {
             return Ok(Box::new(std::iter::empty()));
         }
         let entries = store.snapshot()?.entries_of(&[Table::Meta])?;
+        let is_own = |(_, key, _): &Entry| key.starts_with(PREFIX);
         Ok(Box::new(
-            entries.filter(|entry| entry.is_err() || is_in_attic(entry)),
+            entries.filter(move |entry| entry.as_ref().map_or(true, is_own)),
         ))
     }
 

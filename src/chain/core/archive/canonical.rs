@@ -6,7 +6,7 @@
 //! that came as a fact of a fork may be stored or not, so the snapshot always has it.
 
 use super::{
-    Archive,
+    Archive, Nest,
     attic::is_in_attic,
     encoding::{Changed, corrupt, decode_account, decode_block, encode_place},
     flush::{put_blobs, put_block},
@@ -64,8 +64,24 @@ impl ArchiveSnapshot {
         &self,
         checkpoint: Vec<u8>,
     ) -> io::Result<Box<dyn Iterator<Item = io::Result<Vec<u8>>> + Send>> {
+        self.backup_chunks_with(checkpoint, |_| false, |stored| Ok(stored.to_vec()))
+    }
+
+    /// Does the same with the named chains that are `listed`, as this node stores them. Their checkpoints pass through
+    /// `convert`.
+    #[doc(hidden)]
+    pub fn backup_chunks_with(
+        &self,
+        checkpoint: Vec<u8>,
+        listed: impl Fn(u64) -> bool + Send + 'static,
+        convert: fn(&[u8]) -> Result<Vec<u8>, StoreError>,
+    ) -> io::Result<Box<dyn Iterator<Item = io::Result<Vec<u8>>> + Send>> {
         let entries = entries(&*self.source, checkpoint).map_err(io::Error::other)?;
         let entries = entries.filter(|entry| !is_of_requests(entry));
+        let entries = entries.filter_map(move |entry| match entry {
+            Ok(entry) => Nest::backed_up(entry, &listed, convert),
+            error => Some(error),
+        });
         Ok(Box::new(Chunks::new(Box::new(entries))))
     }
 

@@ -31,6 +31,7 @@ pub(crate) mod horizon;
 mod layer;
 mod load;
 mod memory;
+mod nested;
 pub(crate) mod packed;
 mod remembered;
 mod repeated;
@@ -49,6 +50,8 @@ pub use blocks::RemovedBlocks;
 pub use codes::UnusedCodes;
 pub use horizon::{Horizon, Retention};
 pub use memory::MemoryStore;
+#[doc(hidden)]
+pub use nested::{Nest, NestedStore};
 pub use remembered::{CodeWatcher, ContractsChange, REMEMBERED_BYTES_MAX, RememberedSize};
 pub use snapshot::ArchiveSnapshot;
 pub(crate) use snapshot::REQUESTS;
@@ -72,7 +75,7 @@ use std::{
     ops::Range,
     sync::{
         Arc,
-        atomic::{AtomicU64, AtomicUsize, Ordering},
+        atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering},
     },
     time::Duration,
 };
@@ -164,6 +167,8 @@ pub struct Archive {
     hold: Option<Arc<hold::Hold>>,
     attic: Arc<attic::Attic>,
     sweeper: Mutex<sweep::Sweeper>,
+    /// Whether the store is known to have no entries of named chains that have ended.
+    lacks_ended: AtomicBool,
     trace_cache: Mutex<traces::TraceCache>,
     remembered: remembered::Remembered,
 }
@@ -213,6 +218,7 @@ impl Archive {
             hold: None,
             attic: Arc::default(),
             sweeper: Mutex::default(),
+            lacks_ended: AtomicBool::new(false),
             trace_cache: Mutex::default(),
             remembered: remembered::Remembered::default(),
         }
@@ -366,6 +372,7 @@ impl Archive {
             }
             (self.remembered).add_to(&mut batch, head.version, &*self.store)?;
             self.store.write(&batch)?;
+            self.lacks_ended.store(false, Ordering::Relaxed);
             *self.stored_state.lock() = Some(head.state.clone());
             self.remembered.written(head.version);
             if let Some(chain) = head.checkpoint.retention() {
@@ -444,6 +451,7 @@ impl Archive {
                 self.cache.lock().clear();
                 *self.sweeper.lock() = sweep::Sweeper::default();
                 self.remembered.replaced();
+                self.lacks_ended.store(false, Ordering::Relaxed);
                 Ok(())
             }
             Err(error) => {

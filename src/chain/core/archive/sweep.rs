@@ -48,7 +48,7 @@ struct Done {
 }
 
 impl Archive {
-    /// Deletes some of the pruned history, and of what ended branches have kept. Returns whether more may be left. Each
+    /// Deletes some of the pruned history, of what ended branches have kept, and of ended chains. Returns whether more may be left. Each
     /// flush does one such step.
     pub fn sweep(&self) -> Result<bool, StoreError> {
         let _one = self.flushing.lock();
@@ -68,7 +68,7 @@ impl Archive {
         if self.inherited_bytes.is_some() {
             return Ok(false);
         }
-        let has_copies = self.attic.clear_some(&*self.store)?;
+        let has_copies = self.attic.clear_some(&*self.store)? | self.sweep_ended()?;
         let mut sweeper = self.sweeper.lock();
         if !sweeper.has_work() {
             return Ok(has_copies);

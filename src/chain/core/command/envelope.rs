@@ -9,10 +9,12 @@ use crate::{
     appendix::identity::Identity,
     archive::{ContractsChange, StateChanges},
     block::ProposedBlock,
+    catalogue::CatalogueChange,
     chaos::ChaosStep,
     facts::FactKey,
     history::{History, NoHistory},
     mocks::MockChange,
+    refresh::Refresh,
 };
 use alloy::primitives::{Address, B256, Bytes};
 use praline_types::LogPosition;
@@ -21,6 +23,8 @@ use std::sync::Arc;
 
 /// The first byte of an entry with an extension. Versions up to 0.2.0 stop at it, and name the format.
 const FORMAT: u8 = 3;
+/// The first byte of a named chain's entry. The chain's number follows, and then the entry.
+const NAMED_FORMAT: u8 = 4;
 /// The number of cheats that take some milliseconds.
 const LONG_CHEATS: usize = 64;
 
@@ -79,6 +83,12 @@ pub enum Extension {
     Notice(alloy::primitives::Bytes),
     /// Keeps the outcomes of this many requests. Only the leader makes this entry.
     KeepOutcomes(u64),
+    /// Changes the named chains of the cluster.
+    #[doc(hidden)]
+    Catalogue(#[serde(with = "crate::wire::json")] Arc<CatalogueChange>),
+    /// Moves a fork to a newer block of its network, and keeps its changes.
+    #[doc(hidden)]
+    Refresh(Arc<Refresh>),
 }
 
 /// A change that a node sends to the leader.
@@ -116,6 +126,10 @@ pub struct Envelope {
 }
 
 impl Envelope {
+    /// The number of bytes that [`Self::of_named`] adds.
+    #[doc(hidden)]
+    pub const NAMED_BYTES: usize = 9;
+
     /// Encodes the envelope: the format byte and the extension, if there is one, then the entry.
     pub fn encode(&self) -> Result<Vec<u8>, CodecError> {
         let entry = self.entry.encode()?;
@@ -140,6 +154,19 @@ impl Envelope {
         };
         let entry = Entry::decode(entry)?;
         Ok(Self { entry, extension })
+    }
+
+    /// Returns the payload with which the log carries an entry of a named chain.
+    #[doc(hidden)]
+    pub fn of_named(number: u64, entry: &[u8]) -> Vec<u8> {
+        [&[NAMED_FORMAT], &number.to_be_bytes()[..], entry].concat()
+    }
+
+    /// Returns the chain's number and the entry in such a payload.
+    #[doc(hidden)]
+    pub fn named_in(bytes: &[u8]) -> Option<(u64, &[u8])> {
+        let (number, entry) = bytes.strip_prefix(&[NAMED_FORMAT])?.split_first_chunk()?;
+        Some((u64::from_be_bytes(*number), entry))
     }
 
     /// Returns the change of the remembered contracts in a payload, which the applier passes to the archive.
@@ -170,7 +197,8 @@ impl Envelope {
                 | Extension::Traces(_)
                 | Extension::Reorg(_)
                 | Extension::Contracts(_)
-                | Extension::Mocks(_),
+                | Extension::Mocks(_)
+                | Extension::Refresh(_),
             ) => true,
             Some(Extension::AccountCheats(cheats)) => cheats.len() > LONG_CHEATS,
             Some(
@@ -178,7 +206,8 @@ impl Envelope {
                 | Extension::PruneTransactions { .. }
                 | Extension::EarlierHashes { .. }
                 | Extension::Notice(_)
-                | Extension::KeepOutcomes(_),
+                | Extension::KeepOutcomes(_)
+                | Extension::Catalogue(_),
             ) => false,
             Some(Extension::FreeCodes(hashes)) => hashes.len() > LONG_CHEATS,
             Some(Extension::Chaos(step)) => matches!(step, ChaosStep::Reorg { .. }),
@@ -210,6 +239,8 @@ impl Chain {
             ),
             Extension::Chaos(step) => self.check_chaos(step),
             Extension::Mocks(change) => self.check_mocks(change),
+            Extension::Catalogue(change) => self.check_catalogue(change),
+            Extension::Refresh(refresh) => self.try_refresh(refresh).map(drop),
         }
     }
 
@@ -248,6 +279,14 @@ impl Chain {
             Extension::Reorg(blocks) => chain.replace_blocks(blocks, history, changes)?,
             Extension::Chaos(step) => chain.apply_chaos(step, history, changes)?,
             Extension::Mocks(change) => chain.apply_mocks(change, changes)?,
+            Extension::Catalogue(change) => {
+                chain.apply_catalogue(change).map_err(ApplyError::Refused)?;
+            }
+            Extension::Refresh(refresh) => {
+                chain
+                    .refresh(refresh, envelope.entry.proposed_at_ms, changes)
+                    .map_err(ApplyError::Refused)?;
+            }
             Extension::SeparateSnapshots => chain.appendix.separate_snapshots = true,
             Extension::DropSnapshots { first, last } => chain.drop_snapshots(*first, *last),
             Extension::SetBlockRules(rules) => chain.appendix.block_rules = *rules,

@@ -122,6 +122,8 @@ impl Command {
             Self::Extension(Extension::FreeCodes(_)) => since(4, "free unused codes"),
             Self::Extension(Extension::Notice(_)) => since(4, "share filters"),
             Self::Extension(Extension::KeepOutcomes(_)) => since(4, "drop old outcomes"),
+            Self::Extension(Extension::Catalogue(_)) => since(4, "run several chains"),
+            Self::Extension(Extension::Refresh(_)) => since(4, "move a fork with its changes"),
         }
     }
 
@@ -148,7 +150,9 @@ impl Command {
                 | Extension::PruneTransactions { .. }
                 | Extension::FreeCodes(_)
                 | Extension::Notice(_)
-                | Extension::KeepOutcomes(_),
+                | Extension::KeepOutcomes(_)
+                | Extension::Catalogue(_)
+                | Extension::Refresh(_),
             ) => {
                 return None;
             }

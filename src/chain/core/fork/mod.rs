@@ -12,6 +12,7 @@
 mod base;
 mod genesis;
 mod network;
+pub mod refresh;
 mod replay;
 #[cfg(test)]
 mod tests;

@@ -8,6 +8,7 @@
 
 pub mod identity;
 
+use super::catalogue::Catalogue;
 use crate::BlockRules;
 use identity::{Instance, RandomAccounts};
 use serde::{Deserialize, Serialize};
@@ -36,6 +37,9 @@ pub struct Appendix {
     /// The chaos URLs that change the chain.
     #[serde(skip_serializing_if = "crate::chaos::Chaos::is_empty")]
     pub(crate) chaos: crate::chaos::Chaos,
+    /// The named chains of the cluster.
+    #[serde(skip_serializing_if = "Catalogue::is_empty")]
+    pub(crate) catalogue: Arc<Catalogue>,
 }
 
 impl crate::Chain {

@@ -201,7 +201,7 @@ impl Chain {
             }
             Body::Token(change) => {
                 self.version += 1;
-                self.tokens.apply(change).map_err(ApplyError::Refused)?;
+                self.change_token(change).map_err(ApplyError::Refused)?;
                 Outcome::Done
             }
             Body::Fork(base) => {

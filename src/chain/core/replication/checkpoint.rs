@@ -7,6 +7,7 @@ mod testing;
 
 use super::{
     appendix::{Appendix, identity::Instance},
+    catalogue::Catalogue,
     kv::KvEntry,
     session::{Session, Sessions},
     startup::Startup,
@@ -245,13 +246,20 @@ pub struct CheckpointSummary {
 impl CheckpointSummary {
     /// Decodes the summary of a checkpoint.
     pub fn read(checkpoint: &[u8]) -> Result<Self, CheckpointError> {
+        Ok(Self::with_chain_id(checkpoint)?.0)
+    }
+
+    /// Decodes the summary and the chain id.
+    #[doc(hidden)]
+    pub fn with_chain_id(checkpoint: &[u8]) -> Result<(Self, u64), CheckpointError> {
         let (wire, fork) = decode(checkpoint)?;
-        Ok(Self {
+        let summary = Self {
             genesis: wire.genesis,
             head: (*head(&wire.head, fork.as_deref())?).clone(),
             version: wire.version,
             fork_number: fork.map(|base| base.header.number),
-        })
+        };
+        Ok((summary, wire.settings.chain_id))
     }
 }
 
@@ -286,6 +294,16 @@ impl Appendix {
     pub fn lacks_transactions(checkpoint: &[u8]) -> Result<bool, CheckpointError> {
         let horizon = decode(checkpoint)?.0.appendix.horizon;
         Ok(horizon.is_some_and(|horizon| horizon.transaction_block > 0))
+    }
+}
+
+impl Catalogue {
+    /// Decodes the catalogue of a checkpoint; `None` if it is empty.
+    pub fn read(checkpoint: &[u8]) -> Result<Option<Arc<Self>>, CheckpointError> {
+        Ok(
+            Some(decode(checkpoint)?.0.appendix.catalogue)
+                .filter(|catalogue| !catalogue.is_empty()),
+        )
     }
 }
 

@@ -3,6 +3,7 @@
 
 pub mod appendix;
 pub(crate) mod apply;
+pub mod catalogue;
 pub(crate) mod checkpoint;
 pub(crate) mod divergence;
 pub(crate) mod footprint;

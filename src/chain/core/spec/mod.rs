@@ -221,6 +221,17 @@ impl ChainSpec {
         }
     }
 
+    /// Lets the chain have one hardfork from its genesis block on.
+    pub(crate) fn begin_at(&mut self, hardfork: Hardfork) {
+        if self.genesis.gas_limit == GenesisSpec::gas_limit_at(self.genesis_rules().fork) {
+            self.genesis.gas_limit = GenesisSpec::gas_limit_at(hardfork);
+        }
+        self.genesis.difficulty = GenesisSpec::difficulty_at(hardfork);
+        let added_accounts = self.forks.added_accounts.take();
+        self.forks = ForkSchedule::at_genesis(hardfork);
+        self.forks.added_accounts = added_accounts;
+    }
+
     /// Records that the genesis state is that of a file, to which the config has added these accounts.
     pub fn set_added_accounts(&mut self, addresses: Vec<Address>) {
         self.forks.added_accounts = Some(addresses);

@@ -21,7 +21,7 @@ use alloy::{
 };
 use revm::bytecode::Bytecode;
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     ops::Bound,
     sync::{Arc, LazyLock},
 };
@@ -57,7 +57,7 @@ pub(super) struct Index {
 /// Returns whether the account is a contract whose slots each block overwrites in turn (EIP-2935, EIP-4788). A block
 /// must not need the network for the values that it overwrites, so the slots of these contracts are never put into the
 /// trie as facts. What a block writes there is never zero on a fork.
-pub(super) fn is_ring(address: Address) -> bool {
+pub(crate) fn is_ring(address: Address) -> bool {
     address == HISTORY_STORAGE_ADDRESS || address == BEACON_ROOTS_ADDRESS
 }
 
@@ -367,6 +367,20 @@ impl State {
         let unknown = keys.iter().filter(|key| copy(key).is_none());
         let unknown = unknown.copied().collect();
         (facts, unknown)
+    }
+
+    /// Returns the accounts that the upstream network is known to have or to lack, in order.
+    pub(crate) fn account_facts(&self) -> BTreeMap<Address, Option<AccountInfo>> {
+        let facts = self.known.iter().flat_map(|known| &known.index.accounts);
+        facts
+            .map(|(address, (_, info))| (*address, *info))
+            .collect()
+    }
+
+    /// Returns the slots that it is known to have, in order.
+    pub(crate) fn slot_facts(&self) -> BTreeMap<(Address, U256), U256> {
+        let facts = self.known.iter().flat_map(|known| &known.index.slots);
+        facts.map(|(key, (_, value))| (*key, *value)).collect()
     }
 
     /// Returns the version of the first facts, with which the fork began.

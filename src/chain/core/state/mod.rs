@@ -35,7 +35,7 @@ pub use build::StateBuilder;
 pub(crate) use build::StorageBuilder;
 pub(crate) use compare::Update;
 pub use diff::StateDiff;
-pub(crate) use known::OWN_STORAGE;
+pub(crate) use known::{OWN_STORAGE, is_ring};
 pub use overlay::StateOverlay;
 pub(crate) use overlay::Unknown;
 pub use witness::Touched;

@@ -6,7 +6,8 @@
 
 #![allow(clippy::doc_markdown, rustdoc::bare_urls)] // comments of fields are printed, not rendered
 
-mod endpoints;
+mod chain;
+pub(super) mod endpoints;
 mod member;
 mod proof;
 mod settings;
@@ -24,6 +25,7 @@ use std::{ffi::OsString, path::PathBuf};
 #[cfg(test)]
 pub(super) use settings::{keys, variable_and_keys, variables};
 
+pub(super) use chain::{ChainAction, RefreshFlags};
 pub(super) use member::{
     AddFlags, ClusterArgs, ConfigFlags, MachineFlags, MemberCommand, MemberFlags, NameFlags,
 };
@@ -41,6 +43,7 @@ Examples:
   praline --data-dir mychain                    the same, and the chain survives restarts
   praline --nodes 1 --port 9545                 a plain dev chain on one port
   praline --nodes 5 --ephemeral -b 2            five nodes in memory, a block every two seconds
+  praline --chains mainnet,base,31338           forks of two networks and an empty chain, at /chain/NAME
   praline node                                  one node of three; run it in three terminals
   praline node --config lab.toml --node node2   a specific node, for example on a machine of its own
   praline status                                who leads, who lags, who is down
@@ -126,7 +129,10 @@ pub(super) enum Command {
     Import(TransferFlags),
     /// Export the blocks of a running chain to a file, as geth's `export` does
     Export(ExportFlags),
-    /// Export the state that a running fork has fetched from upstream
+    /// Create, list and delete the named chains of a running cluster
+    #[command(subcommand)]
+    Chain(ChainAction),
+    /// Move a running fork to a newer block, or export the state that it has fetched from upstream
     #[command(subcommand)]
     Fork(ForkAction),
     /// Check a certificate, a backup or the data directory of a stopped node, offline

@@ -42,6 +42,10 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
         ("cluster.reads", "--reads <MODE>", "Consistency of reads of `latest`: linearizable (the state of the whole cluster) or local (that of this node) [default: linearizable]"),
         ("cluster.write_timeout_ms", "--write-timeout <MS>", "Timeout of a request while there is no leader, in milliseconds [default: 5000]"),
     ]),
+    ("Cluster", Of::Nodes, &[
+        ("cluster.chains", "--chains <NAMES>...", "Further chains at /chain/NAME: a fork for the name of a network, with @BLOCK for a specific block; an empty chain for a chain id"),
+        ("networks", "--networks <NAME=URL>...", "Networks that named chains may fork, beside those of foundry.toml. PRALINE_NETWORKS keeps API keys out of the process list"),
+    ]),
     ("Cluster", Of::Cluster, &[
         ("server.like", "--like <NODE>", "Imitate anvil, ganache or hardhat: a single node with its version, errors and defaults [default: by the program's name]"),
     ]),
@@ -164,8 +168,8 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
         ("storage.ephemeral=false storage.data_dir", "--data-dir --db <DIR>", "Data directory; the chain in it continues at the next start [default: a temporary directory; `praline node`: .praline beside the config]"),
         ("storage.keep_history", "--keep-history <BLOCKS|DURATION>", "Keep this many blocks, or those of this time, such as 7d; older blocks, receipts and states are deleted [default: keep all]"),
         ("storage.prune_wait_seconds", "--prune-wait <SECONDS>", "Time for which pruning by age waits after a jump of the chain's time [default: 86400]"),
-        ("storage.prune_history", "--prune-history [STATES=0]", "Keep the newest state and this many before it, as anvil does; not on chains that version 0.2.0 or earlier began [default: keep all]"),
-        ("storage.transaction_block_keeper", "--transaction-block-keeper <BLOCKS>", "As in anvil, keep the transactions and receipts of this many blocks; not on chains that version 0.2.0 or earlier began"),
+        ("storage.prune_history", "--prune-history [STATES=0]", "Keep the newest state and this many before it, as anvil does [default: keep all]"),
+        ("storage.transaction_block_keeper", "--transaction-block-keeper <BLOCKS>", "As in anvil, keep the transactions and receipts of this many blocks"),
         ("files.import_chain", "--import-chain <FILE>", "Import blocks at the start: RLP, as `geth export` and `praline export` write them"),
         ("files.config_out", "--config-out <FILE>", "Write accounts, keys and addresses to a JSON file, in anvil's form"),
         ("-files.load_state -files.dump_state files.state", "--state <FILE>", "Load the chain from this dump if it exists, and write it at the end"),

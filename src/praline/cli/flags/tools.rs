@@ -157,6 +157,9 @@ pub(in crate::cli) enum TokenAction {
         /// What its bearer may do: read, send signed transactions, use dev accounts and cheats, or change the cluster
         #[arg(long, value_name = "ROLE", value_parser = Role::ALL.map(Role::name))]
         role: String,
+        /// The named chains that it reaches, and nothing else; `*` stands for any characters, as in 'pr-*'
+        #[arg(long, value_name = "NAMES", value_delimiter = ',')]
+        only: Option<Vec<String>>,
         #[command(flatten)]
         node: OneNode,
     },
@@ -223,6 +226,8 @@ pub(in crate::cli) struct ExportFlags {
 pub(in crate::cli) enum ForkAction {
     /// Write a fork's fetched state to a file, from which `--fork-facts` starts the same fork, also offline
     Export(ForkExportFlags),
+    /// Move a fork to a newer block of its network, and keep its changes; its own blocks and snapshots end
+    Refresh(super::RefreshFlags),
 }
 
 #[derive(Debug, Args)]

@@ -22,6 +22,7 @@ pub(super) fn given(flag: &str, text: &str) -> Result<Given, String> {
         "block-time" => milliseconds(text)?,
         "deterministic" => GANACHE_MNEMONIC.to_owned(),
         "fork-url" => super::endpoints::resolve(text).map_err(|error| error.to_string())?,
+        "networks" => return networks(text).map(Given::Value),
         "mnemonic-random" => random_phrase(text)?,
         "mnemonic-seed-unsafe" => {
             let seed = text
@@ -67,6 +68,32 @@ fn accounts(text: &str) -> Result<Value, String> {
         Ok(Value::Table(account))
     });
     accounts.collect::<Result<Vec<_>, _>>().map(Value::Array)
+}
+
+/// Reads `NAME=URL`, with commas between several. A part without a name continues the URLs before it.
+fn networks(text: &str) -> Result<Value, String> {
+    let mut networks = Vec::<(String, String)>::new();
+    for part in text.split(',') {
+        match (
+            part.split_once('=')
+                .filter(|(name, url)| !name.contains('/') && url.contains("://")),
+            networks.last_mut(),
+        ) {
+            (Some((name, url)), _) => networks.push((name.to_owned(), url.to_owned())),
+            (None, Some((_, urls))) => urls.extend([",", part]),
+            (None, None) => {
+                return Err(
+                    "write a name, `=` and a URL, as in base=https://base.example".to_owned(),
+                );
+            }
+        }
+    }
+    Ok(Value::Table(
+        networks
+            .into_iter()
+            .map(|(name, urls)| (name, urls.into()))
+            .collect(),
+    ))
 }
 
 /// Reads seconds with decimals. 0 means automine, as in ganache.

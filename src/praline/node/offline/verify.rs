@@ -21,7 +21,10 @@ use praline_chain::{
     audit::{AuditError, audit_block, audit_states, same_block},
     history,
 };
-use praline_replica::{api::Backend as _, backup::stored_chain};
+use praline_replica::{
+    api::Backend as _,
+    backup::{stored_chain, stored_named_chain},
+};
 use praline_types::LogIndex;
 use std::{path::Path, sync::Arc};
 
@@ -99,6 +102,7 @@ pub fn folder(node: &StoppedNode, printer: &Printer) -> Result<Verified, VerifyE
         });
     };
     let (blocks, state_roots) = audit(&chain, &archive, printer)?;
+    audit_named(&chain, &archive, printer)?;
     let executed_blocks = if replayed.beginning == ReplayStart::Genesis {
         let index = stored.position.map_or(0, |position| position.index);
         let earlier;
@@ -132,6 +136,7 @@ pub fn backup(path: &Path, printer: &Printer) -> Result<Verified, VerifyError> {
     let replayed = of_backup(path, None, printer)?;
     let chain = Arc::clone(replayed.chain());
     let (blocks, state_roots) = audit(&chain, replayed.archive(), printer)?;
+    audit_named(&chain, replayed.archive(), printer)?;
     Ok(Verified {
         blocks,
         state_roots,
@@ -141,6 +146,27 @@ pub fn backup(path: &Path, printer: &Printer) -> Result<Verified, VerifyError> {
         last_index: replayed.last_index,
         executed_blocks: 0,
     })
+}
+
+/// Does steps 2 to 4 for the named chains. Step 5 has executed their entries with those of the main chain.
+fn audit_named(main: &Chain, archive: &Archive, printer: &Printer) -> Result<(), VerifyError> {
+    for (number, listing) in main.catalogue().iter() {
+        let check = || {
+            let stored = stored_named_chain(main, archive, number).map_err(ReplayError::Start)?;
+            let audited = stored
+                .map(|(chain, archive)| audit(&chain, &archive, printer))
+                .transpose()?;
+            Ok(audited.unwrap_or_default())
+        };
+        let name = &listing.name;
+        let (blocks, roots) = check().inspect_err(|_: &VerifyError| {
+            printer.warning(&format!("the error is in the chain `{name}`"));
+        })?;
+        printer.text(format!(
+            "The chain `{name}` has {blocks} correct blocks and {roots} correct state roots"
+        ));
+    }
+    Ok(())
 }
 
 /// Does steps 3 and 4, and returns the numbers of blocks and of state roots.

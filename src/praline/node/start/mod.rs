@@ -1,12 +1,13 @@
 //! Starts the members of this process, one or all, by one path.
 //!
 //! ```text
-//! lock dirs, bind sockets ─► survey ─► plan (pure) ─► mark ─► members ─► initialize ─► identity, settings ─► serve
+//! lock dirs, bind sockets ─► survey ─► plan (pure) ─► mark ─► members ─► initialize ─► identity, settings, chains ─► serve
 //! ```
 //!
 //! *Invariants.* A start that the plan rejects marks no directory. No client is served before the chain is initialized.
 //! Signals, the banner and the end of the process are the caller's.
 
+pub(super) mod chains;
 pub(super) mod genesis;
 mod identity;
 mod initialize;
@@ -83,16 +84,7 @@ pub(crate) async fn start(
     if root.is_some() && config.resumed.is_none() && !surveys.iter().any(DirSurvey::is_used) {
         genesis::settle_by_import(&mut config);
     }
-    for message in config.warnings() {
-        printer.warning(&message);
-    }
-    for file in surveys
-        .iter()
-        .filter_map(|survey| super::dir::stranded::linked_file(&survey.path))
-    {
-        let file = file.display();
-        printer.warning(&format!("`praline compact` has left the chain in a temporary directory, as `{file}`; taking it home"));
-    }
+    warn(&config, &surveys, printer);
     let dumps = DumpFiles::of(&config, surveys.first().map(|survey| &*survey.path));
     let initial_data =
         InitialData::read(&config, &dumps, &surveys, root.is_some(), printer).await?;
@@ -106,6 +98,7 @@ pub(crate) async fn start(
         local_peers: LocalPeers::default(),
         siblings: praline_replica::Siblings::default(),
         upstream: forking::upstream(&config.fork),
+        chains: chains::settings(&config),
         output: Output::new(&config.display, printer),
         printer: printer.clone(),
         config,
@@ -130,11 +123,31 @@ pub(crate) async fn start(
     }
     shared.has_accounts = true;
     for member in &members {
-        member
-            .backend()
-            .set_after_reset(settings::after_reset(&shared.config));
+        shared.complete(member);
+    }
+    if let Some(member) = members.first() {
+        chains::create(
+            &shared.config,
+            member.backend(),
+            shared.root.is_none(),
+            printer,
+        )
+        .await?;
     }
     Nodes::serve(Arc::new(shared), members, rows, dumps, continues).await
+}
+
+fn warn(config: &Config, surveys: &[DirSurvey], printer: &Printer) {
+    for message in config.warnings() {
+        printer.warning(&message);
+    }
+    for file in surveys
+        .iter()
+        .filter_map(|survey| super::dir::stranded::linked_file(&survey.path))
+    {
+        let file = file.display();
+        printer.warning(&format!("`praline compact` has left the chain in a temporary directory, as `{file}`; taking it home"));
+    }
 }
 
 /// Chooses the mnemonic and plans the start. Also returns the location of the data, if this process runs all members.

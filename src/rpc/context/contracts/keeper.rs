@@ -74,8 +74,7 @@ pub(crate) fn start(contracts: &Arc<Contracts>, host: &Arc<dyn Host>) {
         return;
     };
     let inbox = Arc::clone(&contracts.inbox);
-    let watching = Arc::clone(&inbox);
-    (main.archive()).watch_codes(Box::new(move |code: Option<&Bytes>| watching.add(code)));
+    contracts.watch(main.archive());
     inbox.add(None);
     let mut keeper = Keeper {
         contracts: Arc::downgrade(contracts),

@@ -46,6 +46,11 @@ pub trait Narrator: RequestLog {
     /// a request prints them separately.
     fn wants_details(&self) -> bool;
 
+    /// Returns whether a person reads the reports, so that amounts have their decimals.
+    fn wants_units(&self) -> bool {
+        false
+    }
+
     /// Reports a line of a call's `console.log`.
     fn console(&self, line: &str);
 
@@ -130,7 +135,7 @@ async fn reports(
     if has_only_payments(context, block) {
         // Without code there is nothing to look up, and a thread switch would cost more than the work.
         let mut reports = vec![TransactionReport::default(); block.transactions.len()];
-        add_headlines(&local_view(context), None, block, &mut reports);
+        add_headlines(context, &local_view(context), None, block, &mut reports);
         return reports;
     }
     let (own, block) = (Arc::clone(context), Arc::clone(block));
@@ -164,10 +169,11 @@ pub(crate) fn with_names<T>(
     run: impl FnOnce(&Narrative<'_>) -> Result<T, RpcError>,
 ) -> Result<T, RpcError> {
     let view = local_view(call);
-    names_in(&view, &call.lookup().project(&view), block, run)
+    names_in(call, &view, &call.lookup().project(&view), block, run)
 }
 
 fn names_in<T>(
+    context: &Context,
     view: &View,
     project: &Project,
     block: Option<B256>,
@@ -181,12 +187,15 @@ fn names_in<T>(
         None => (&chain.head().header, chain.state()),
     };
     let accounts = chain.accounts();
+    let has_units =
+        (context.printer.narrator.as_ref()).is_some_and(|narrator| narrator.wants_units());
     with_context(view, header, state, CallGas::default(), |evm| {
-        run(&Narrative::new(Decoder::new(project, evm), &accounts))
+        run(&Narrative::new(Decoder::new(project, evm), &accounts).with_units(has_units))
     })
 }
 
 fn add_headlines(
+    context: &Context,
     view: &View,
     project: Option<&Project>,
     block: &BlockRecord,
@@ -195,7 +204,7 @@ fn add_headlines(
     // Without artifacts no name depends on the block, whose state may be on disk.
     let (at, none) = (project.map(|_| block.hash), Project::default());
     // Without a headline, a transaction still has anvil's lines.
-    let _ = names_in(view, project.unwrap_or(&none), at, |names| {
+    let _ = names_in(context, view, project.unwrap_or(&none), at, |names| {
         for (report, mined) in reports.iter_mut().zip(&block.transactions) {
             let envelope = &mined.envelope;
             let (to, input, value) = (envelope.to(), envelope.input(), envelope.value());
@@ -241,7 +250,7 @@ fn describe(
             });
             let trace = frame.ok().flatten().map(|frame| explain(&frame, &project));
             report.failure = trace.map(|trace| {
-                let named = names_in(&view, &project, Some(block.hash), |names| {
+                let named = names_in(context, &view, &project, Some(block.hash), |names| {
                     Ok(names.failure(&trace))
                 });
                 let text = named.unwrap_or_else(|_| trace.to_string());
@@ -249,7 +258,13 @@ fn describe(
             });
         }
     }
-    add_headlines(&view, may_know.then(|| &*project), block, &mut reports);
+    add_headlines(
+        context,
+        &view,
+        may_know.then(|| &*project),
+        block,
+        &mut reports,
+    );
     reports
 }
 

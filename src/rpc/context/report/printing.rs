@@ -26,6 +26,7 @@ use praline_chain::{
     },
 };
 use praline_replica::api::ChainEvent;
+use praline_types::Role;
 use serde::Deserialize;
 use std::{
     fmt::Write as _,
@@ -102,7 +103,7 @@ pub(crate) fn happened(context: &Arc<Context>, event: &ChainEvent) {
     }
 }
 
-/// Passes an event of a branch to its narration, in order.
+/// Passes an event of a branch or of a named chain to its narration, in order.
 fn narrate(context: &Arc<Context>, event: &ChainEvent) {
     let is_told = match event {
         // An empty block of a branch is not worth five lines.
@@ -111,6 +112,10 @@ fn narrate(context: &Arc<Context>, event: &ChainEvent) {
         _ => false,
     };
     if !is_told || context.printer.narrator.is_none() {
+        return;
+    }
+    // The members of one process share a terminal.
+    if context.branch.is_none() && context.backend.status().role != Role::Leader {
         return;
     }
     let queue = context.printer.queue.get_or_init(|| {

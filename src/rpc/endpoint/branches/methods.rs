@@ -1,12 +1,12 @@
 //! `branch_*`: in-memory copies of a chain on this node, each with its own URL.
 
-use super::{BranchName, BranchesError, Origin, PREFIX};
+use super::{BranchName, BranchSet, BranchesError, Origin, PREFIX};
 use crate::{
     context::{
         call::{Call, RpcResult, is_pending},
         host::random,
     },
-    endpoint::urls::Urls,
+    endpoint::{chains, urls::Urls},
     methods::table::{Method, methods},
     protocol::{
         error::RpcError,
@@ -15,9 +15,13 @@ use crate::{
     },
 };
 use alloy::{eips::BlockId, primitives::hex};
+use praline_chain::catalogue::MAIN;
 use praline_replica::branch::BranchPoint;
-use serde_json::json;
-use std::{sync::Arc, time::Duration};
+use serde_json::{Map, json};
+use std::{
+    sync::{Arc, Weak},
+    time::Duration,
+};
 
 pub(crate) const METHODS: &[Method] = methods![
     cheat "branch_create" => create;
@@ -37,11 +41,27 @@ struct BranchOptions {
     block: Option<BlockId>,
     /// The idle timeout in seconds; 0 disables it.
     ttl: Option<Number<u64>>,
+    /// The further chains that are branched with it.
+    chains: Option<Selection>,
+}
+
+/// Some chains by name, or all.
+#[derive(Debug)]
+struct Selection(Option<Vec<String>>);
+
+impl Argument for Selection {
+    fn read(json: Input<'_>) -> Result<Self, String> {
+        Ok(Self(match json.text {
+            "true" => None,
+            "false" => Some(Vec::new()),
+            _ => Some(Vec::read(json).map_err(|_| "write `true`, or a list of names")?),
+        }))
+    }
 }
 
 impl Argument for BranchOptions {
     fn read(json: Input<'_>) -> Result<Self, String> {
-        const KEYS: [&str; 4] = ["name", "from", "block", "ttl"];
+        const KEYS: [&str; 5] = ["name", "from", "block", "ttl", "chains"];
         let fields = Fields::parse(json)?;
         // Reject unknown keys: a misspelled `from` or `block` would silently give a test the wrong chain.
         if fields.iter().any(|(key, _)| !KEYS.contains(&key)) {
@@ -52,12 +72,13 @@ impl Argument for BranchOptions {
             from: fields.get(&["from"])?,
             block: fields.get(&["block"])?,
             ttl: fields.get(&["ttl"])?,
+            chains: fields.get(&["chains"])?,
         })
     }
 }
 
 fn urls(call: &Call) -> Result<Arc<Urls>, BranchesError> {
-    Urls::of(&call.node).ok_or(BranchesError::NoServer)
+    Urls::of(&call.context).ok_or(BranchesError::NoServer)
 }
 
 /// Creates a branch. Its parent is the chain whose URL received the call, unless `from` names another.
@@ -67,10 +88,6 @@ async fn create(call: Call, options: Option<BranchOptions>) -> RpcResult {
         Some(BranchName(from)) => urls.branches.get(&from)?.context().clone(),
         None => call.context.clone(),
     };
-    let mut point = parent.backend.branch_point().await?;
-    if let Some(block) = options.block {
-        point = at_block(point, block).await?;
-    }
     let name = match options.name {
         Some(BranchName(name)) => name,
         None => hex::encode(random::<8>(&*call.node.host)?),
@@ -78,14 +95,110 @@ async fn create(call: Call, options: Option<BranchOptions>) -> RpcResult {
     let ttl = options
         .ttl
         .map(|Number(seconds)| Duration::from_secs(seconds));
-    let origin = Origin {
+    let origin = |point, set| Origin {
         point,
         parent: parent.branch.clone(),
         ttl: Some(ttl.unwrap_or(call.node.limits.branch_idle)).filter(|ttl| !ttl.is_zero()),
+        set,
     };
-    urls.branches.create(&call, &name, origin)?;
-    let url = call.url_of(&format!("{PREFIX}{name}"));
-    Ok(Json::raw(json!({ "name": name, "url": url }).to_string()))
+    let path = format!("{PREFIX}{name}");
+    let mut created = json!({ "name": name, "url": call.url_of(&path) });
+    let selection = options.chains.filter(|Selection(names)| {
+        cfg!(feature = "server") && names.as_ref().is_none_or(|names| !names.is_empty())
+    });
+    if let Some(Selection(names)) = selection {
+        if options.block.is_some() {
+            return Err(RpcError::invalid_params(
+                "`block` names a block of one chain, so it excludes `chains`",
+            ));
+        }
+        let mut all = match (&names, &parent.branch) {
+            (None, Some(parent)) => set_of(&call, &urls, parent),
+            _ => chains::selected(&call, names).await?,
+        };
+        all.retain(|other| !Arc::ptr_eq(other, &urls));
+        all.insert(0, urls);
+        let points = points_of(&call, &all, parent.branch.as_deref()).await?;
+        let set = Arc::new(BranchSet {
+            chains: all.iter().map(Arc::downgrade).collect(),
+            used: Arc::default(),
+        });
+        let mut by_name = Map::new();
+        for (done, (urls, point)) in all.iter().zip(points).enumerate() {
+            let chain = urls.main.context();
+            if let Err(error) =
+                urls.branches
+                    .create(chain, &name, origin(point, Some(Arc::clone(&set))))
+            {
+                for urls in &all[..done] {
+                    urls.branches.delete(&name);
+                }
+                return Err(error.into());
+            }
+            by_name.insert(
+                chain.chain_name().unwrap_or(MAIN).to_owned(),
+                call.url_at(chain.chain_name(), &path).into(),
+            );
+        }
+        created["chains"] = by_name.into();
+    } else {
+        let mut point = parent.backend.branch_point().await?;
+        if let Some(block) = options.block {
+            point = at_block(point, block).await?;
+        }
+        urls.branches.create(&call, &name, origin(point, None))?;
+    }
+    Ok(Json::raw(created.to_string()))
+}
+
+/// Returns the points of several chains at one moment, or those of their branches with one name.
+async fn points_of(
+    call: &Call,
+    all: &[Arc<Urls>],
+    branch: Option<&str>,
+) -> Result<Vec<BranchPoint>, RpcError> {
+    let Some(branch) = branch else {
+        let named: Vec<_> = all
+            .iter()
+            .map(|urls| urls.main.context().named.clone())
+            .collect();
+        return Ok(chains::of(call)?.branch_points(&named).await?);
+    };
+    let mut points = Vec::new();
+    for urls in all {
+        points.push(
+            urls.branches
+                .get(branch)?
+                .context()
+                .backend
+                .branch_point()
+                .await?,
+        );
+    }
+    Ok(points)
+}
+
+/// Returns the chains of a branch's set that the caller reaches, or else the branch's own chain.
+pub(crate) fn set_of(call: &Call, urls: &Arc<Urls>, branch: &str) -> Vec<Arc<Urls>> {
+    let Some(set) = urls.branches.set_of(branch) else {
+        return vec![Arc::clone(urls)];
+    };
+    let is_reached = |urls: &Arc<Urls>| {
+        call.caller
+            .check_chain(urls.main.context().chain_name())
+            .is_ok()
+    };
+    let is_member = |urls: &Arc<Urls>| {
+        urls.branches
+            .set_of(branch)
+            .is_some_and(|own| Arc::ptr_eq(&own, &set))
+    };
+    set.chains
+        .iter()
+        .filter_map(Weak::upgrade)
+        .filter(is_reached)
+        .filter(is_member)
+        .collect()
 }
 
 /// Returns the point from which to branch at the given block.
@@ -106,23 +219,30 @@ async fn at_block(head: BranchPoint, id: BlockId) -> Result<BranchPoint, RpcErro
     }
 }
 
-/// Resets a branch and its chaos URLs to their initial state.
+/// Resets a branch and its chaos URLs to their initial state, with the others of its set.
 async fn reset(call: Call, name: BranchName) -> RpcResult {
-    let urls = urls(&call)?;
-    let reset = || {
-        urls.branches.reset(&call, &name.0)?;
-        Ok(Arc::clone(urls.branches.get(&name.0)?.context()))
-    };
-    for provider in urls.providers.across_reset(&name.0, reset)? {
-        provider.resume().await?;
+    for urls in set_of(&call, &urls(&call)?, &name.0) {
+        let reset = || {
+            urls.branches.reset(urls.main.context(), &name.0)?;
+            Ok(Arc::clone(urls.branches.get(&name.0)?.context()))
+        };
+        for provider in urls.providers.across_reset(&name.0, reset)? {
+            provider.resume().await?;
+        }
     }
     Ok(Json::bool(true))
 }
 
-/// Removes a branch, and returns whether it existed. A missing branch is not an error, because it may expire before a
-/// test's cleanup runs.
+/// Removes a branch with the others of its set, and returns whether it existed. A missing branch is not an error,
+/// because it may expire before a test's cleanup runs.
 async fn delete(call: Call, name: BranchName) -> RpcResult {
-    Ok(Json::bool(urls(&call)?.branches.delete(&name.0)))
+    let all = set_of(&call, &urls(&call)?, &name.0);
+    Ok(Json::bool(
+        all.iter()
+            .filter(|urls| urls.branches.delete(&name.0))
+            .count()
+            > 0,
+    ))
 }
 
 async fn list(call: Call) -> RpcResult {

@@ -5,8 +5,8 @@
 pub(super) mod methods;
 
 use crate::{
-    context::{Context, event_bus::EventBus, report::printing},
-    endpoint::Endpoint,
+    context::Context,
+    endpoint::{Endpoint, urls::Urls},
     protocol::{
         error::RpcError,
         limits::Limits,
@@ -14,13 +14,13 @@ use crate::{
     },
 };
 use parking_lot::Mutex;
-use praline_replica::{
-    api::ChainEvent,
-    branch::{BranchError, BranchMemory, BranchPoint},
-};
+use praline_replica::branch::{BranchError, BranchMemory, BranchPoint};
 use std::{
     collections::BTreeMap,
-    sync::{Arc, OnceLock, Weak},
+    sync::{
+        Arc, OnceLock, Weak,
+        atomic::{AtomicUsize, Ordering::Relaxed},
+    },
     time::Duration,
 };
 
@@ -90,40 +90,55 @@ pub(crate) struct Origin {
     pub(crate) parent: Option<String>,
     /// The idle time after which it is deleted, or `None` to keep it.
     pub(crate) ttl: Option<Duration>,
+    /// The set to which it belongs.
+    pub(crate) set: Option<Arc<BranchSet>>,
 }
+
+/// Branches of several chains with one name, which are reset, are deleted and expire together.
+#[derive(Debug)]
+pub(crate) struct BranchSet {
+    pub(crate) chains: Vec<Weak<Urls>>,
+    used: LastUse,
+}
+
+/// The last time at which a client used a branch, or one of its set.
+type LastUse = Arc<Mutex<Duration>>;
 
 /// A running branch. Its sockets are closed on drop.
 #[derive(Debug)]
 struct Branch {
     origin: Origin,
     endpoint: Arc<Endpoint>,
-    /// The last time at which a client used it.
-    used: Duration,
+    used: LastUse,
+    count: Arc<AtomicUsize>,
 }
 
 impl Drop for Branch {
     fn drop(&mut self) {
         self.endpoint.context().close();
+        self.count.fetch_sub(1, Relaxed);
     }
 }
 
 impl Branch {
     /// Returns whether the branch has been idle for its `ttl`. It is in use while a request or a socket holds its
     /// endpoint.
-    fn has_expired(&mut self, now: Duration) -> bool {
+    fn has_expired(&self, now: Duration) -> bool {
+        let mut used = self.used.lock();
         if Arc::strong_count(&self.endpoint) > 1 {
-            self.used = now;
+            *used = now;
         }
-        let idle = now.saturating_sub(self.used);
+        let idle = now.saturating_sub(*used);
         self.origin.ttl.is_some_and(|ttl| idle >= ttl)
     }
 }
 
-/// The branches of a node.
+/// The branches of a chain. Those of all chains of a node share their limits.
 #[derive(Debug)]
 pub(crate) struct Branches {
     by_name: Mutex<BTreeMap<String, Branch>>,
     memory: BranchMemory,
+    count: Arc<AtomicUsize>,
     count_max: usize,
 }
 
@@ -133,19 +148,45 @@ impl Branches {
         Self {
             by_name: Mutex::default(),
             memory: BranchMemory::new(limits.branch_bytes),
+            count: Arc::default(),
             count_max: limits.branches,
         }
     }
 
+    /// Creates an empty set for another chain of the node.
+    pub(crate) fn beside(&self) -> Self {
+        Self {
+            by_name: Mutex::default(),
+            memory: self.memory.clone(),
+            count: Arc::clone(&self.count),
+            count_max: self.count_max,
+        }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.by_name.lock().is_empty()
+    }
+
+    /// Removes all branches.
+    pub(crate) fn clear(&self) {
+        let removed = std::mem::take(&mut *self.by_name.lock());
+        drop(removed);
+    }
+
+    /// Returns the set of a branch, if it has one.
+    pub(crate) fn set_of(&self, name: &str) -> Option<Arc<BranchSet>> {
+        self.by_name.lock().get(name)?.origin.set.clone()
+    }
+
     /// Returns the endpoint of a branch, which does not expire while it is held.
     pub(crate) fn get(&self, name: &str) -> Result<Arc<Endpoint>, BranchesError> {
-        let mut by_name = self.by_name.lock();
-        let branch = by_name.get_mut(name).ok_or_else(|| unknown(name))?;
-        branch.used = branch.endpoint.node().host.uptime();
+        let by_name = self.by_name.lock();
+        let branch = by_name.get(name).ok_or_else(|| unknown(name))?;
+        *branch.used.lock() = branch.endpoint.node().host.uptime();
         Ok(Arc::clone(&branch.endpoint))
     }
 
-    /// Adds a branch. `chain` is any chain of this node.
+    /// Adds a branch. `chain` is the chain to which these branches belong, or one of them.
     pub(crate) fn create(
         &self,
         chain: &Context,
@@ -157,7 +198,7 @@ impl Branches {
         if by_name.contains_key(name) {
             return Err(BranchesError::Exists(name.to_owned()));
         }
-        if by_name.len() >= self.count_max {
+        if self.count.load(Relaxed) > self.count_max {
             return Err(BranchesError::TooMany(self.count_max));
         }
         by_name.insert(name.to_owned(), branch);
@@ -194,7 +235,7 @@ impl Branches {
     /// Counts the branches and their memory.
     #[cfg(feature = "server")]
     pub(crate) fn usage(&self) -> crate::context::report::usage::BranchUsage {
-        let (count, bytes) = (self.by_name.lock().len(), self.memory.used());
+        let (count, bytes) = (self.count.load(Relaxed), self.memory.used());
         crate::context::report::usage::BranchUsage { count, bytes }
     }
 
@@ -208,27 +249,30 @@ impl Branches {
     }
 
     fn start(&self, chain: &Context, name: &str, origin: Origin) -> Result<Branch, BranchError> {
-        let (events, own) = (
-            EventBus::default(),
-            Arc::<OnceLock<Weak<Context>>>::default(),
-        );
+        let own = Arc::<OnceLock<Weak<Context>>>::default();
         let sink = {
-            let (events, own) = (events.clone(), Arc::clone(&own));
-            move |event: ChainEvent| {
+            let own = Arc::clone(&own);
+            move |event| {
                 if let Some(context) = own.get().and_then(Weak::upgrade) {
-                    context.filters.push(&event);
-                    printing::happened(&context, &event);
+                    context.deliver(event);
                 }
-                events.send(event);
             }
         };
         let (point, runs) = (&origin.point, Some(chain.node.workers.permits()));
         let (backend, handle) = point.start_named(name, Box::new(sink), &self.memory, runs)?;
-        let context = Arc::new(chain.for_branch(name, Arc::new(backend), events, handle));
+        let context = Arc::new(chain.for_branch(name, Arc::new(backend), handle));
         own.get_or_init(|| Arc::downgrade(&context));
+        let used = origin
+            .set
+            .as_ref()
+            .map(|set| Arc::clone(&set.used))
+            .unwrap_or_default();
+        *used.lock() = chain.node.host.uptime();
+        self.count.fetch_add(1, Relaxed);
         Ok(Branch {
             origin,
-            used: chain.node.host.uptime(),
+            used,
+            count: Arc::clone(&self.count),
             endpoint: Arc::new(Endpoint::new(context)),
         })
     }

@@ -35,7 +35,7 @@ fn describe(o: &mut Object<'_>, provider: &Provider, base: &str) {
 
 /// Finds a provider and its chain.
 fn find(call: &Call, name: &str) -> Result<(Arc<Provider>, Arc<Context>), RpcError> {
-    let urls = Urls::of(&call.node).ok_or_else(|| unknown(name))?;
+    let urls = Urls::of(&call.context).ok_or_else(|| unknown(name))?;
     let provider = urls.providers.get(name)?;
     let chain = Arc::clone(urls.chain(provider.branch.as_deref())?.context());
     Ok((provider, chain))
@@ -61,7 +61,7 @@ async fn next(call: Call, name: String, order: Order) -> RpcResult {
 }
 
 async fn delete(call: Call, name: String) -> RpcResult {
-    let removed = Urls::of(&call.node).and_then(|urls| urls.providers.remove(&name));
+    let removed = Urls::of(&call.context).and_then(|urls| urls.providers.remove(&name));
     if let Some(provider) = &removed {
         provider.leave().await;
     }
@@ -70,7 +70,7 @@ async fn delete(call: Call, name: String) -> RpcResult {
 
 async fn list(call: Call) -> RpcResult {
     let base = call.url_of(chaos::PREFIX);
-    let providers = Urls::of(&call.node).map(|urls| urls.providers.all());
+    let providers = Urls::of(&call.context).map(|urls| urls.providers.all());
     Ok(Json::build(|out| {
         List::write(out, |list| {
             for provider in providers.unwrap_or_default() {

@@ -171,7 +171,7 @@ async fn allow_reorgs(call: &Call, chain: &Context) -> Result<(), RpcError> {
 impl Provider {
     /// Creates a provider for the chain whose URL received the call, unless `creation` names a branch.
     pub(crate) async fn create(call: &Call, creation: Creation) -> Result<Arc<Self>, RpcError> {
-        let urls = Urls::of(&call.node)
+        let urls = Urls::of(&call.context)
             .ok_or_else(|| RpcError::server("this node has no server, and so no URLs"))?;
         let chain = &match &creation.branch {
             Some(name) => Arc::clone(urls.branches.get(name)?.context()),

@@ -109,7 +109,7 @@ impl Providers {
     }
 
     /// Returns all providers, by name.
-    pub(super) fn all(&self) -> Vec<Arc<Provider>> {
+    pub(crate) fn all(&self) -> Vec<Arc<Provider>> {
         let mut by_name = self.by_name.lock();
         remove_ended(&mut by_name);
         by_name.values().cloned().collect()

@@ -8,12 +8,13 @@ use crate::{
     methods::table::{Method, methods},
     protocol::{
         error::RpcError,
-        format::{Json, List, Object},
+        format::{Json, List, Object, write_text},
         params::{Argument, Fields, Input},
     },
 };
 use praline_chain::{
-    command::Write,
+    catalogue::{CatalogueChange, Scope},
+    command::{Extension, Write},
     tokens::{self, Role, Token, TokenChange},
 };
 
@@ -23,11 +24,12 @@ pub(super) const METHODS: &[Method] = methods![
     tokens "cluster_revokeToken" => revoke;
 ];
 
-/// The parameter of `cluster_createToken`: `{name, role}`.
+/// The parameter of `cluster_createToken`: `{name, role, only}`.
 #[derive(Debug)]
 struct NewToken {
     name: String,
     role: Role,
+    only: Option<Scope>,
 }
 
 impl Argument for NewToken {
@@ -39,30 +41,49 @@ impl Argument for NewToken {
                 format!("`{key}` is missing; write {{\"name\": \"ci\", \"role\": \"cheat\"}}")
             })
         };
+        let only = match fields.raw(&["only"]) {
+            Some(json) if json.starts_with('"') => Some(vec![fields.need("only")?]),
+            _ => fields.get(&["only"])?,
+        };
         Ok(Self {
             name: text("name")?,
             role: text("role")?.parse()?,
+            only: only.map(Scope::new).transpose()?,
         })
     }
 }
 
-/// Rejects token methods on a branch: requests are checked against the main chain, so a branch's tokens have no effect.
+/// Rejects token methods on another chain: requests are checked against the main chain, so its tokens have no effect.
 fn refuse_branch(call: &Call) -> Result<(), RpcError> {
-    match call.branch {
-        None => Ok(()),
-        Some(_) => Err(RpcError::server(
-            "tokens belong to the cluster; call the URL of the main chain",
-        )),
+    if call.branch.is_none() && call.named.is_none() {
+        return Ok(());
     }
+    Err(RpcError::server(
+        "tokens belong to the cluster; call the URL of the main chain",
+    ))
 }
 
 /// Returns `{name, role, token}`. Only the token's hash leaves this node, so no later call can show it.
-async fn create(call: Call, NewToken { name, role }: NewToken) -> RpcResult {
+async fn create(call: Call, NewToken { name, role, only }: NewToken) -> RpcResult {
     refuse_branch(&call)?;
     tokens::check_name(&name).map_err(RpcError::invalid_params)?;
     let secret = tokens::secret(random(&*call.node.host)?);
     let token = Token::new(name.clone(), role, &secret);
-    call.write(Write::Token(TokenChange::Create(token))).await?;
+    match only {
+        Some(_) if role == Role::Admin => {
+            return Err(RpcError::invalid_params(
+                "an admin reaches the whole cluster; choose the role `cheat` for some chains",
+            ));
+        }
+        Some(scope) => {
+            call.backend
+                .write_extension(Extension::Catalogue(
+                    CatalogueChange::Token(token, scope).into(),
+                ))
+                .await?
+        }
+        None => call.write(Write::Token(TokenChange::Create(token))).await?,
+    };
     Ok(Json::object(|o| {
         o.text("name", &name);
         o.text("role", role.name());
@@ -70,7 +91,7 @@ async fn create(call: Call, NewToken { name, role }: NewToken) -> RpcResult {
     }))
 }
 
-/// Returns `[{name, role}]`, sorted by name.
+/// Returns `[{name, role}]`, sorted by name. A token for some chains has `only`.
 async fn list(call: Call) -> RpcResult {
     refuse_branch(&call)?;
     let chain = call.chain().await?;
@@ -80,6 +101,14 @@ async fn list(call: Call) -> RpcResult {
                 Object::write(list.next(), |o| {
                     o.text("name", &token.name);
                     o.text("role", token.role.name());
+                    if let Some(scope) = chain.catalogue().scope(&token.name) {
+                        o.list("only", |list| {
+                            scope
+                                .patterns()
+                                .iter()
+                                .for_each(|pattern| write_text(list.next(), pattern));
+                        });
+                    }
                 });
             }
         });

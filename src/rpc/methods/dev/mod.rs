@@ -7,6 +7,7 @@ mod erc20;
 mod evm;
 mod mocks;
 pub(crate) mod outcome;
+mod refresh;
 mod rewind;
 mod snapshots;
 mod tenderly;

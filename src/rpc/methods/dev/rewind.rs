@@ -109,32 +109,57 @@ async fn rollback(call: Call, depth: Option<Number<u64>>) -> RpcResult {
     call.done(Cheat::Rollback { depth }).await
 }
 
-/// The fork target of `anvil_reset`, or `None` to reset without forking.
-struct ResetOptions(Option<ForkTarget>);
+/// The options of `anvil_reset`.
+#[derive(Default)]
+struct ResetOptions {
+    /// The fork target, or `None` to reset without forking.
+    target: Option<ForkTarget>,
+    keeps_changes: bool,
+    is_dry: bool,
+}
 
 impl Argument for ResetOptions {
     fn read(json: Input<'_>) -> Result<Self, String> {
-        let Some(forking) = Fields::parse(json)?
-            .input(&["forking"])
-            .filter(|forking| forking.text != "false")
-        else {
-            return Ok(Self(None));
+        let fields = Fields::parse(json)?;
+        let target = |forking| {
+            let fields = Fields::parse(forking)?;
+            // Ignoring it would lose the changes that it asks to keep.
+            if fields.raw(&["keepChanges", "dryRun"]).is_some() {
+                return Err(
+                    "`keepChanges` and `dryRun` stand beside `forking`, not in it".to_owned(),
+                );
+            }
+            // The value is a number, a quantity, a tag or a hash.
+            let block = fields.raw(&["blockNumber"]);
+            Ok(ForkTarget {
+                url: fields.get(&["jsonRpcUrl"])?,
+                block: block.map(|json| json.trim_matches('"').to_owned()),
+                ..ForkTarget::default()
+            })
         };
-        let fields = Fields::parse(forking)?;
-        // The value is a number, a quantity, a tag or a hash.
-        let block = fields.raw(&["blockNumber"]);
-        let block = block.map(|json| json.trim_matches('"').to_owned());
-        Ok(Self(Some(ForkTarget {
-            url: fields.get(&["jsonRpcUrl"])?,
-            block,
-            ..ForkTarget::default()
-        })))
+        let forking = fields
+            .input(&["forking"])
+            .filter(|forking| forking.text != "false");
+        let options = Self {
+            target: forking.map(target).transpose()?,
+            keeps_changes: fields.flag("keepChanges")?,
+            is_dry: fields.flag("dryRun")?,
+        };
+        if options.is_dry && !options.keeps_changes {
+            return Err("`dryRun` needs `keepChanges`".to_owned());
+        }
+        Ok(options)
     }
 }
 
 /// Reverts to the genesis block, or creates a new fork.
 async fn reset(call: Call, options: Option<ResetOptions>) -> RpcResult {
-    let Some(target) = options.and_then(|options| options.0) else {
+    let options = options.unwrap_or_default();
+    if options.keeps_changes {
+        return super::refresh::refresh(&call, options.target.unwrap_or_default(), options.is_dry)
+            .await;
+    }
+    let Some(target) = options.target else {
         return call.done(Cheat::Reset).await;
     };
     if target.url.is_some() {

@@ -80,7 +80,7 @@ async fn create(call: &Call, kind: FilterKind) -> RpcResult {
 
 /// Returns the members with which a chain shares its filters.
 fn peers(context: &Context) -> Option<&Peers> {
-    context.node.peers().filter(|_| context.branch.is_none())
+    context.peers().filter(|_| context.branch.is_none())
 }
 
 /// Returns those members, unless the filter is a local one.

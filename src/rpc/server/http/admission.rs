@@ -74,13 +74,22 @@ pub(super) fn deny(denied: &Denied) -> Response<Parts> {
         Denied::Missing | Denied::Unknown => RpcError::unauthorized(denied.to_string()),
         Denied::Unconfirmed => RpcError::limit_exceeded(denied.to_string()),
     };
-    let body = Reply::to_call("null", ResponsePayload::from(Err(error))).into_text();
-    let mut response = plain(denied.status(), body.into(), Some(JSON));
+    let mut response = with_status(denied.status(), error);
     let scheme = HeaderValue::from_static("Bearer");
     response
         .headers_mut()
         .insert(header::WWW_AUTHENTICATE, scheme);
     response
+}
+
+/// Returns the response to a caller whose token does not reach a path.
+pub(super) fn forbid(error: RpcError) -> Response<Parts> {
+    with_status(StatusCode::FORBIDDEN, error)
+}
+
+fn with_status(status: StatusCode, error: RpcError) -> Response<Parts> {
+    let body = Reply::to_call("null", ResponsePayload::from(Err(error))).into_text();
+    plain(status, body.into(), Some(JSON))
 }
 
 /// Returns the response to a request that the config does not allow. `is_page`: it asks for a file of the page.

@@ -5,6 +5,7 @@ mod admission;
 mod backup;
 mod beacon;
 mod call;
+mod chains;
 pub(crate) mod client;
 mod cors;
 mod explorer;
@@ -29,7 +30,7 @@ use admission::{admit, deny, host_is_allowed, refusal};
 use backup::ResponseBody;
 use http_body_util::Either;
 use hyper::{
-    Method, Request, Response, StatusCode,
+    HeaderMap, Method, Request, Response, StatusCode,
     body::{Bytes, Incoming},
     header::{self, HeaderValue},
 };
@@ -54,13 +55,25 @@ pub(super) async fn respond(
         )
     });
     let (caller, denied) = admit(&mut request, link, shared).await;
-    let mut unrouted = None;
-    if let (Some(peers), Some((uri, authorization)), None) = (peers, credentials, &denied)
+    let entered = match &denied {
+        Some(denied) => Err(deny(denied)),
+        None => chains::enter(&mut request, &caller, shared).await,
+    };
+    let (named, mut refused) =
+        entered.map_or_else(|response| (None, Some(response)), |named| (named, None));
+    let shared = named.as_ref().unwrap_or(shared);
+    if let (Some(peers), Some((uri, authorization)), None) = (peers, credentials, &refused)
         && let target = Target::of(request.uri().path(), shared)
         && target != Target::Main
         && refusal(&request, target, &caller, false, shared).is_none()
     {
-        match Box::pin(relay::member_for(&request, peers, shared)).await {
+        match Box::pin(relay::member_for(
+            &request,
+            shared.main().peers().unwrap_or(peers),
+            shared,
+        ))
+        .await
+        {
             Ok(Some(peer)) => {
                 *request.uri_mut() = uri;
                 request
@@ -69,7 +82,7 @@ pub(super) async fn respond(
                 return Ok(Box::pin(relay::respond(request, (peers, peer), shared, link)).await);
             }
             Ok(None) => {}
-            Err(error) => unrouted = Some(error),
+            Err(error) => refused = Some(error.into()),
         }
     }
     let (client, is_own_page) = (caller.client, caller.is_quiet);
@@ -83,22 +96,10 @@ pub(super) async fn respond(
         && is_path_of_backup(request.uri().path(), client, shared)
         && !websocket::is_upgrade(&request)
         && host_is_allowed(&request, &shared.hosts);
-    let mut response = if let Some(denied) = denied {
-        deny(&denied).map(Either::Left)
-    } else if let Some(error) = unrouted {
-        Response::from(error).map(Either::Left)
+    let mut response = if let Some(response) = refused {
+        response.map(Either::Left)
     } else if is_backup {
-        match backup::respond(request.headers(), &caller, shared).await {
-            Ok(response) => {
-                // A running backup is not idle.
-                link.slot.activate();
-                response
-            }
-            Err((status, message)) => {
-                let line = Bytes::from(format!("{message}\n"));
-                plain(status, line, Some(TEXT)).map(Either::Left)
-            }
-        }
+        serve_backup(request.headers(), &caller, shared, link).await
     } else if explorer::is_asked(&request, shared) {
         let response = Box::pin(explorer::respond(request, &caller, shared, link)).await;
         response.map(Either::Left)
@@ -111,6 +112,25 @@ pub(super) async fn respond(
         cors::allow_preflight(headers, wanted);
     }
     Ok(response)
+}
+
+async fn serve_backup(
+    headers: &HeaderMap,
+    caller: &Caller,
+    shared: &Arc<Shared>,
+    link: &Link,
+) -> Response<ResponseBody> {
+    match backup::respond(headers, caller, shared).await {
+        Ok(response) => {
+            // A running backup is not idle.
+            link.slot.activate();
+            response
+        }
+        Err((status, message)) => {
+            let line = Bytes::from(format!("{message}\n"));
+            plain(status, line, Some(TEXT)).map(Either::Left)
+        }
+    }
 }
 
 /// Returns whether the path is `/backup` below the configured endpoint path. Local clients may omit that path; for

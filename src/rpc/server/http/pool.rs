@@ -65,6 +65,7 @@ async fn create(
         point: main.backend.branch_point().await?,
         parent: None,
         ttl,
+        set: None,
     };
     branches.create(main, name, origin)
 }

@@ -13,7 +13,7 @@ use tokio::time::{MissedTickBehavior, interval, timeout};
 pub(super) const PATH: &str = "/t/";
 /// How long to wait for a quorum to confirm that this node's tokens are up to date. Admins must still be able to use
 /// the node without a quorum.
-const CONFIRMATION_TIME: Duration = Duration::from_secs(1);
+pub(super) const CONFIRMATION_TIME: Duration = Duration::from_secs(1);
 /// The interval at which the token of an idle connection is rechecked.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 

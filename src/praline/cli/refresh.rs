@@ -1,0 +1,94 @@
+//! `praline fork refresh`: moves the fork of a running cluster to a newer block, and prints what has become of its changes.
+
+use super::{
+    CliError,
+    client::{RequestError, call},
+    flags::RefreshFlags,
+    start, table,
+};
+use crate::telemetry::Printer;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+#[derive(Deserialize, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Report {
+    dry_run: bool,
+    from_block: u64,
+    to_block: u64,
+    kept_accounts: u64,
+    kept_slots: u64,
+    dropped_blocks: u64,
+    dropped_transactions: u64,
+    conflicts: Vec<Conflict>,
+}
+
+#[derive(Deserialize, Serialize)]
+struct Conflict {
+    address: String,
+    field: String,
+    slot: Option<String>,
+    before: String,
+    network: String,
+    kept: String,
+}
+
+pub(super) fn run(flags: &RefreshFlags, printer: &Printer) -> Result<(), CliError> {
+    start::block_on(async {
+        let url = &flags.node.url;
+        // An earlier version would ignore `keepChanges`, and reset the chain. It lacks this method.
+        call::<serde_json::Value>(url, "chain_list", json!([])).await?;
+        let options = json!({"forking": {"blockNumber": flags.block}, "keepChanges": true, "dryRun": flags.dry_run});
+        let report: Report = call(url, "anvil_reset", json!([options])).await?;
+        printer.text(text(&report));
+        printer.json(&json!(report));
+        Ok::<_, RequestError>(())
+    })
+}
+
+fn text(report: &Report) -> String {
+    let [moved, kept, gone] = if report.dry_run {
+        ["would move", "Would be kept", "Would be gone"]
+    } else {
+        ["has moved", "Kept", "Gone"]
+    };
+    let mut text = format!(
+        "The fork {moved} from block {} to block {}.\n{kept}: the changes of {} accounts, with {} slots.\n\
+         {gone}: {} local blocks with their receipts and logs, {} pooled transactions, and all snapshots. Indexers must begin again.",
+        report.from_block,
+        report.to_block,
+        report.kept_accounts,
+        report.kept_slots,
+        report.dropped_blocks,
+        report.dropped_transactions
+    );
+    if !report.conflicts.is_empty() {
+        let short = |word: &str| {
+            word.parse::<alloy::primitives::U256>()
+                .map_or_else(|_| word.to_owned(), |value| format!("{value:#x}"))
+        };
+        let row = |conflict: &Conflict| {
+            let place = conflict.slot.as_deref().map_or_else(
+                || conflict.field.clone(),
+                |slot| format!("slot {}", short(slot)),
+            );
+            [
+                conflict.address.clone(),
+                place,
+                short(&conflict.before),
+                short(&conflict.network),
+                short(&conflict.kept),
+            ]
+        };
+        let heading = ["ACCOUNT", "VALUE", "BEFORE", "NETWORK", "KEPT"].map(str::to_owned);
+        let rows = [heading]
+            .into_iter()
+            .chain(report.conflicts.iter().map(row))
+            .collect::<Vec<_>>();
+        text.extend([
+            "\n\nBoth sides have changed these values, and yours stay:\n",
+            &table::aligned(&rows),
+        ]);
+    }
+    text
+}

@@ -1,0 +1,179 @@
+//! Creates a named chain: adds it without a name for clients, fills it, and publishes the name.
+//!
+//! Of several members that create one name at once, the first to publish wins, and the others delete their chains. One
+//! that a killed member has left expires.
+
+use super::{ChainError, Chains, upkeep};
+use crate::{
+    Replica,
+    api::{Backend as _, WriteError},
+    fork::source::ForkTarget,
+    load::{LoadError, complete_fork, load_dump},
+};
+use praline_chain::{
+    BlockRules, Rejection,
+    appendix::identity::Identity,
+    catalogue::{CatalogueChange, Listing, Recipe, check_name},
+    command::{Cheat, Extension, Write},
+    dump::Dump,
+};
+use std::sync::Arc;
+
+/// The description of a new chain.
+#[derive(Debug, Default)]
+pub struct NewChain {
+    /// Its name.
+    pub name: String,
+    /// How it begins.
+    pub recipe: Recipe,
+    /// The time without use after which it is deleted, milliseconds; `None`: the member's default.
+    pub ttl_ms: Option<u64>,
+    /// The dump of the chain that it copies, and the time of that chain's configured genesis block.
+    pub copied: Option<(Dump, u64)>,
+}
+
+impl Chains {
+    /// Returns whether a chain exists with this recipe. Another recipe is an error.
+    pub async fn exists(&self, name: &str, recipe: &Recipe) -> Result<bool, ChainError> {
+        check_name(name).map_err(ChainError::Refused)?;
+        self.main.read().await?;
+        match self.find(name) {
+            Ok((_, listing)) if listing.recipe == *recipe => Ok(true),
+            Ok(_) => Err(ChainError::Refused(format!(
+                "the chain `{name}` exists with other settings; delete it, or choose another name"
+            ))),
+            Err(_) => Ok(false),
+        }
+    }
+
+    /// Creates a chain, unless it exists with the same recipe. After an error the chain does not exist, or is complete.
+    pub async fn create(&self, new: NewChain) -> Result<(), ChainError> {
+        if self.exists(&new.name, &new.recipe).await? {
+            // It counts as a use.
+            return self.open(&new.name).await.map(drop);
+        }
+        if new.copied.is_none() {
+            self.check_network(&new.recipe)?;
+        }
+        let (environment, main) = (&self.main.0.environment, self.main.local());
+        let (now_ms, spec) = (environment.now_ms(), main.configured_spec());
+        let timestamp = match &new.copied {
+            Some((_, timestamp)) => *timestamp,
+            None if spec.dev.clock_from_genesis => spec.genesis.timestamp,
+            None => now_ms / 1000,
+        };
+        let ttl_ms = new.ttl_ms.unwrap_or(self.settings.ttl_ms);
+        // The upper half of a request id may be the same for all of a member's requests.
+        let random = alloy::primitives::keccak256(environment.request_id().0);
+        let number = u64::from_be_bytes(std::array::from_fn(|index| random[index])) >> 11;
+        let listing = Listing {
+            name: new.name.clone(),
+            is_published: false,
+            recipe: new.recipe.clone(),
+            timestamp,
+            ttl_ms,
+            expires_at_ms: now_ms + upkeep::UNPUBLISHED_TTL_MS,
+        };
+        let count_max = self.settings.count_max;
+        self.change(CatalogueChange::Create {
+            number,
+            listing,
+            count_max,
+        })
+        .await?;
+        let created = async {
+            let chain = self.wake(number, &new.name).await?;
+            self.fill(&chain.replica()?, &new).await?;
+            let at_ms = upkeep::expiry(environment.now_ms(), ttl_ms);
+            Ok(self.change(CatalogueChange::Publish(number, at_ms)).await?)
+        };
+        let error = match created.await {
+            Ok(()) => return Ok(()),
+            // The name may still be published, and a chain without one expires.
+            Err(error @ ChainError::Write(WriteError::Unavailable(_))) => return Err(error),
+            Err(error) => error,
+        };
+        self.change(CatalogueChange::Delete(number)).await?;
+        self.exists(&new.name, &new.recipe)
+            .await?
+            .then_some(())
+            .ok_or(error)
+    }
+
+    fn check_network(&self, recipe: &Recipe) -> Result<(), ChainError> {
+        let networks = &self.settings.networks;
+        let Some(name) = recipe
+            .network
+            .as_ref()
+            .filter(|name| !networks.contains_key(*name))
+        else {
+            return Ok(());
+        };
+        let known = match networks
+            .keys()
+            .map(String::as_str)
+            .collect::<Vec<_>>()
+            .join(", ")
+        {
+            names if names.is_empty() => "none".to_owned(),
+            names => names,
+        };
+        // A client may have passed a URL with a key.
+        let named = check_name(name).map_or("of that name".to_owned(), |()| format!("`{name}`"));
+        Err(ChainError::Refused(format!(
+            "this node has no network {named}; its operator names them in `[networks]` or in `foundry.toml`, and it has: {known}"
+        )))
+    }
+
+    /// Gives a new chain the cluster's accounts and settings, and its fork or its copy.
+    async fn fill(&self, chain: &Replica, new: &NewChain) -> Result<(), WriteError> {
+        let main = self.main.local();
+        if let Some(accounts) = main.appendix().random_accounts.clone() {
+            chain
+                .write_extension(Extension::Identity(Identity::Accounts(accounts)))
+                .await?;
+        }
+        if main.appendix().block_rules != BlockRules::default() {
+            chain
+                .write_extension(Extension::SetBlockRules(main.appendix().block_rules))
+                .await?;
+        }
+        let Some((dump, _)) = &new.copied else {
+            return match &new.recipe.network {
+                Some(_) => {
+                    chain
+                        .fork(ForkTarget {
+                            block: new.recipe.block.map(|block| block.to_string()),
+                            ..ForkTarget::default()
+                        })
+                        .await
+                }
+                None => chain.0.router.write_after_reset().await,
+            };
+        };
+        if let Some(record) = dump.fork() {
+            chain
+                .write(Write::Fork {
+                    base: Arc::new(record.base.clone()),
+                    only_new: false,
+                })
+                .await?;
+            complete_fork(chain, record, Some(dump)).await?;
+        }
+        chain.0.router.write_after_reset().await?;
+        load_dump(chain, dump).await.map_err(|error| match error {
+            LoadError::Write(error) => error,
+            error => Rejection::InvalidValue(error.to_string()).into(),
+        })?;
+        if let Some(chain_id) = new
+            .recipe
+            .chain_id
+            .filter(|id| *id != chain.local().settings().chain_id)
+        {
+            chain
+                .write(Write::Cheat(Cheat::SetChainId { chain_id }))
+                .await?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,313 @@
+//! Named chains: further chains of a cluster, which share its log and the main chain's store.
+//!
+//! Each is a [`Replica`] with its own producer, applier and router. Its entries carry its number, and the main chain's
+//! applier passes them on. It counts its own entries as its log index, and its reads wait for the main chain's read
+//! index. A chain that nobody uses is *asleep*: it is only in the store.
+//!
+//! ```text
+//! set       the chains in memory; what the main chain's applier and flush do to them
+//! log       a chain's view of the cluster's log
+//! create    adds a chain, fills it, and publishes its name
+//! upkeep    sleep and expiry
+//! network   a chain's view of its upstream network
+//! ```
+//!
+//! *Invariant.* The main chain's stored checkpoint is never ahead of a named chain, because a restart begins there. A
+//! named chain may be ahead of it, and then skips the entries that it has.
+
+mod create;
+mod log;
+mod network;
+mod set;
+mod upkeep;
+
+use crate::{
+    Replica, StartError,
+    api::{Backend as _, ReadError, WriteError},
+    branch::{BranchError, BranchPoint},
+    fork::source::Upstream,
+    start::COPY_PAUSE,
+    transfer::snapshot::WireStored,
+};
+use alloy::primitives::Bytes;
+use praline_chain::{
+    CheckpointSummary,
+    catalogue::{CatalogueChange, Listing, NAME_BYTES_MAX},
+    command::Extension,
+    pruning::KeepHistory,
+};
+use praline_types::failpoint::ChainFailpoint;
+use std::{collections::BTreeMap, sync::Arc};
+
+pub use create::NewChain;
+pub(crate) use set::ChainSet;
+pub use set::{ChainHost, NamedChain};
+
+/// A member's settings for named chains.
+#[derive(Clone, Debug)]
+pub struct ChainSettings {
+    /// The networks that chains may fork, by name.
+    pub networks: BTreeMap<String, Arc<dyn Upstream>>,
+    /// The chains of the config, which neither sleep nor end. Each may keep another history than the main chain.
+    pub configured: BTreeMap<String, Option<KeepHistory>>,
+    /// The number of chains in the cluster.
+    pub count_max: usize,
+    /// The stored size from which a chain that is not configured refuses writes.
+    pub bytes_max: u64,
+    /// The time without use after which a chain sleeps, milliseconds.
+    pub idle_ms: u64,
+    /// The time without use after which a chain is deleted, unless it has its own; 0: never.
+    pub ttl_ms: u64,
+}
+
+impl Default for ChainSettings {
+    fn default() -> Self {
+        Self {
+            networks: BTreeMap::new(),
+            configured: BTreeMap::new(),
+            count_max: 1_024,
+            bytes_max: 1 << 30,
+            idle_ms: 600_000,
+            ttl_ms: 7 * 86_400_000,
+        }
+    }
+}
+
+/// The error of a request about named chains.
+#[derive(Debug, thiserror::Error)]
+pub enum ChainError {
+    /// No chain has the name.
+    #[error(
+        "there is no chain `{0:.NAME_BYTES_MAX$}`: it was never created, was deleted, or has expired; `chain_list` shows the chains"
+    )]
+    Unknown(String),
+    /// A chain of the config does not exist yet.
+    #[error("the chain `{0}` is being created; try again")]
+    Pending(String),
+    /// The request does not fit the cluster's chains or networks.
+    #[error("{0}")]
+    Refused(String),
+    /// The stored chain cannot be read.
+    #[error("the chain `{0}` cannot be opened: {1}")]
+    Damaged(String, StartError),
+    /// The cluster did not accept a write.
+    #[error(transparent)]
+    Write(#[from] WriteError),
+}
+
+impl From<ReadError> for ChainError {
+    fn from(error: ReadError) -> Self {
+        Self::Write(error.into())
+    }
+}
+
+/// A chain as it is at present.
+#[derive(Clone, Debug)]
+pub struct ChainSummary {
+    /// Its description.
+    pub listing: Arc<Listing>,
+    /// Its chain id.
+    pub chain_id: u64,
+    /// The block of its network, if it is a fork.
+    pub fork_block: Option<u64>,
+    /// Its newest block.
+    pub head: u64,
+    /// Its stored size.
+    pub bytes: u64,
+    /// Whether it is in this member's config.
+    pub is_configured: bool,
+    /// Whether it is only in this member's store.
+    pub is_asleep: bool,
+}
+
+/// The named chains of a cluster, as one member serves them.
+#[derive(Clone, Debug)]
+pub struct Chains {
+    main: Replica,
+    set: Arc<ChainSet>,
+    settings: Arc<ChainSettings>,
+}
+
+impl Replica {
+    /// Lets this member serve named chains, once. Without this call it only applies their entries.
+    #[doc(hidden)]
+    pub fn run_chains(&self, settings: ChainSettings) {
+        if let Some(set) = &self.0.shared.chains
+            && set.run(self, Arc::new(settings))
+        {
+            self.0
+                .environment
+                .spawn(Box::pin(upkeep::run(Arc::downgrade(&self.0))));
+        }
+    }
+}
+
+impl Chains {
+    /// Returns the named chains beside a main chain, if the member serves them.
+    pub(crate) fn of(main: &Replica) -> Option<Self> {
+        let set = Arc::clone(main.0.shared.chains.as_ref()?);
+        Some(Self {
+            main: main.clone(),
+            settings: set.settings()?,
+            set,
+        })
+    }
+
+    /// Sets the server, which learns of each chain in memory, once.
+    pub fn serve(&self, host: std::sync::Weak<dyn ChainHost>) {
+        self.set.serve(host);
+    }
+
+    /// Returns a chain by the names that this member has applied, for a client. This wakes it on all members.
+    pub async fn open(&self, name: &str) -> Result<Arc<NamedChain>, ChainError> {
+        if ChainFailpoint::OpenAfterDeletion.is_enabled()
+            && let Some(chain) = self
+                .set
+                .all()
+                .into_iter()
+                .find(|chain| chain.name() == name && chain.is_deleted())
+        {
+            return Ok(chain);
+        }
+        let (number, listing) = self.find(name)?;
+        let chain = self.wake(number, name).await?;
+        chain.touch();
+        if self.report_use(&chain, &listing)
+            && chain.replica()?.local().settings().interval_mining_ms > 0
+        {
+            // The leader mines the missed blocks before any write. Without a leader, the request itself reports that.
+            drop(
+                chain
+                    .replica()?
+                    .write_extension(Extension::Notice(Bytes::new()))
+                    .await,
+            );
+        }
+        Ok(chain)
+    }
+
+    /// Returns the number and the description of a chain.
+    pub fn find(&self, name: &str) -> Result<(u64, Arc<Listing>), ChainError> {
+        match self.main.local().catalogue().find(name) {
+            Some((number, listing)) => Ok((number, Arc::clone(listing))),
+            None if self.settings.configured.contains_key(name) => {
+                Err(ChainError::Pending(name.to_owned()))
+            }
+            None => Err(ChainError::Unknown(name.to_owned())),
+        }
+    }
+
+    async fn wake(&self, number: u64, name: &str) -> Result<Arc<NamedChain>, ChainError> {
+        let woken = self
+            .set
+            .wake(&self.main.0.shared, number, &*self.main.0.environment)
+            .await;
+        let chain = woken.map_err(|error| ChainError::Damaged(name.to_owned(), error))?;
+        chain.ok_or_else(|| ChainError::Unknown(name.to_owned()))
+    }
+
+    /// Returns the names of all chains, in order.
+    pub async fn names(&self) -> Result<Vec<String>, ChainError> {
+        let chain = self.main.read().await?;
+        let listings = chain
+            .catalogue()
+            .iter()
+            .filter(|(_, listing)| listing.is_published);
+        let mut names: Vec<_> = listings.map(|(_, listing)| listing.name.clone()).collect();
+        names.sort_unstable();
+        Ok(names)
+    }
+
+    /// Describes a chain without waking it. This reads the store.
+    pub fn summary(&self, name: &str) -> Result<ChainSummary, ChainError> {
+        let (number, listing) = self.find(name)?;
+        let spec = || listing.spec(self.main.local().configured_spec());
+        let open = self.set.peek(number);
+        let read = || {
+            if let Some(open) = &open {
+                let chain = open.shared.head();
+                let fork_block = chain.fork().map(|fork| fork.point().number);
+                return Ok((
+                    chain.settings().chain_id,
+                    fork_block,
+                    chain.head().header.number,
+                    open.bytes(),
+                ));
+            }
+            let store = self.set.nest.store(number)?;
+            let Some(stored) = store.checkpoint()? else {
+                return Ok((spec().chain_id, None, spec().genesis.number, 0));
+            };
+            let (stored, _) = WireStored::decode(&stored)
+                .map_err(|error| StartError::Malformed(error.to_string()))?;
+            let (summary, chain_id) = CheckpointSummary::with_chain_id(&stored.chain)?;
+            Ok((
+                chain_id,
+                summary.fork_number,
+                summary.head.header.number,
+                store.bytes(),
+            ))
+        };
+        let (chain_id, fork_block, head, bytes) =
+            read().map_err(|error| ChainError::Damaged(name.to_owned(), error))?;
+        Ok(ChainSummary {
+            listing,
+            chain_id,
+            fork_block,
+            head,
+            bytes,
+            is_configured: self.settings.configured.contains_key(name),
+            is_asleep: open.is_none(),
+        })
+    }
+
+    /// Deletes a chain, and returns whether it existed.
+    pub async fn delete(&self, name: &str) -> Result<bool, ChainError> {
+        if self.settings.configured.contains_key(name) {
+            return Err(ChainError::Refused(format!(
+                "the chain `{name}` is in the config; remove it there, restart the node, and delete it then"
+            )));
+        }
+        self.main.read().await?;
+        let Ok((number, _)) = self.find(name) else {
+            return Ok(false);
+        };
+        self.change(CatalogueChange::Delete(number)).await?;
+        Ok(true)
+    }
+
+    async fn change(&self, change: CatalogueChange) -> Result<(), WriteError> {
+        let extension = Extension::Catalogue(Arc::new(change));
+        self.main.write_extension(extension).await.map(drop)
+    }
+
+    /// Returns the points of several chains after one entry of the log. `None` stands for the main chain.
+    pub async fn branch_points(
+        &self,
+        chains: &[Option<Arc<NamedChain>>],
+    ) -> Result<Vec<BranchPoint>, BranchError> {
+        self.main.read().await?;
+        let replica = |chain: &Option<Arc<NamedChain>>| {
+            chain
+                .as_deref()
+                .map_or_else(|| Ok(self.main.clone()), NamedChain::replica)
+        };
+        let replicas = chains.iter().map(replica).collect::<Result<Vec<_>, _>>()?;
+        loop {
+            // While the main chain cannot publish, the applier changes one named chain at most.
+            if let Some(held) = self.main.0.shared.publishing.try_lock() {
+                let point = |replica: &Replica| {
+                    if replica.0.shared.chains.is_some() {
+                        replica.point(&held).map(Some)
+                    } else {
+                        replica.try_point()
+                    }
+                };
+                if let Some(points) = replicas.iter().map(point).collect::<Result<_, _>>()? {
+                    return Ok(points);
+                }
+            }
+            self.main.0.environment.sleep(COPY_PAUSE).await;
+        }
+    }
+}

@@ -1,0 +1,106 @@
+//! Shows a named chain its upstream network by the operator's name. Its clients neither see nor change the URL.
+
+use crate::fork::source::{ForkTarget, Upstream, UpstreamError};
+use futures::future::{BoxFuture, FutureExt as _, TryFutureExt as _, ready};
+use praline_chain::{
+    ForkBase, ForkPoint,
+    catalogue::Recipe,
+    facts::{FactKey, Facts},
+};
+use std::{sync::Arc, time::Duration};
+
+/// A named network, with a chain's own choices for its forks.
+#[derive(Debug)]
+pub(super) struct Network {
+    inner: Arc<dyn Upstream>,
+    label: String,
+    recipe: Recipe,
+}
+
+impl Network {
+    pub(super) fn new(inner: Arc<dyn Upstream>, recipe: &Recipe) -> Self {
+        Self {
+            inner,
+            label: format!(
+                "the network `{}`",
+                recipe.network.as_deref().unwrap_or_default()
+            ),
+            recipe: recipe.clone(),
+        }
+    }
+
+    fn hiding<'a, T: Send + 'a>(
+        &'a self,
+        request: BoxFuture<'a, Result<T, UpstreamError>>,
+    ) -> BoxFuture<'a, Result<T, UpstreamError>> {
+        let hidden = |mut error| {
+            match &mut error {
+                UpstreamError::Failed(message)
+                | UpstreamError::Refused { message, .. }
+                | UpstreamError::RefusedWithData { message, .. } => {
+                    *message = without_urls(message, &self.label);
+                }
+                UpstreamError::NoUrl => {}
+            }
+            error
+        };
+        request.map_err(hidden).boxed()
+    }
+}
+
+/// Replaces each word that has a URL, and keeps the punctuation behind it.
+fn without_urls(message: &str, label: &str) -> String {
+    let hide = |word: &str| match word.trim_end_matches([':', ',', ';', '.']) {
+        url if url.contains("://") => [label, &word[url.len()..]].concat(),
+        _ => word.to_owned(),
+    };
+    message.split(' ').map(hide).collect::<Vec<_>>().join(" ")
+}
+
+impl Upstream for Network {
+    fn host(&self) -> Option<String> {
+        self.inner.host().map(|_| self.label.clone())
+    }
+
+    fn retry_backoff(&self) -> Duration {
+        self.inner.retry_backoff()
+    }
+
+    fn set_url(
+        &self,
+        _url: String,
+        _fork: Option<ForkPoint>,
+    ) -> BoxFuture<'_, Result<(), UpstreamError>> {
+        ready(Err(UpstreamError::NoUrl)).boxed()
+    }
+
+    fn base(&self, target: ForkTarget) -> BoxFuture<'_, Result<ForkBase, UpstreamError>> {
+        self.hiding(self.inner.base(ForkTarget {
+            url: None,
+            chain_id: self.recipe.chain_id,
+            hardfork: self.recipe.hardfork,
+            ..target
+        }))
+    }
+
+    fn facts(
+        &self,
+        at: ForkPoint,
+        keys: Vec<FactKey>,
+    ) -> BoxFuture<'_, Result<Facts, UpstreamError>> {
+        self.hiding(self.inner.facts(at, keys))
+    }
+
+    fn access_list(&self, at: ForkPoint, call: String) -> BoxFuture<'_, Vec<FactKey>> {
+        self.inner.access_list(at, call)
+    }
+
+    fn call(
+        &self,
+        at: ForkPoint,
+        method: String,
+        params: String,
+    ) -> BoxFuture<'_, Result<String, UpstreamError>> {
+        self.hiding(self.inner.call(at, method, params))
+    }
+}

@@ -1,0 +1,57 @@
+//! `anvil_reset` with `keepChanges`: moves a fork to a newer block of its network.
+
+use crate::{
+    context::call::{Call, RpcResult},
+    protocol::{error::RpcError, format::Json},
+};
+use alloy::primitives::{B256, U256};
+use praline_chain::refresh::{Conflict, Field};
+use praline_replica::upstream::ForkTarget;
+use serde_json::{Value, json};
+
+/// Returns what was kept and what has ended, with the values that both sides have changed.
+pub(super) async fn refresh(call: &Call, target: ForkTarget, is_dry: bool) -> RpcResult {
+    let is_in_use = |url: &String| {
+        call.backend
+            .upstream()
+            .is_some_and(|upstream| upstream.uses(url))
+    };
+    if !target.url.as_ref().is_none_or(is_in_use) {
+        return Err(RpcError::invalid_params(
+            "`keepChanges` stays on the fork's URL; change that with `anvil_setRpcUrl` first",
+        ));
+    }
+    let report = call.backend.refresh(target.block, is_dry).await?;
+    let report = json!({
+        "dryRun": is_dry,
+        "fromBlock": report.from_block,
+        "toBlock": report.to_block,
+        "keptAccounts": report.accounts,
+        "keptSlots": report.slots,
+        "droppedBlocks": report.blocks,
+        "droppedTransactions": report.transactions,
+        "conflicts": report.conflicts.iter().map(conflict_json).collect::<Vec<_>>(),
+    });
+    Ok(Json::raw(report.to_string()))
+}
+
+fn conflict_json(conflict: &Conflict) -> Value {
+    let (field, slot) = match conflict.field {
+        Field::Balance => ("balance", None),
+        Field::Nonce => ("nonce", None),
+        Field::Code => ("codeHash", None),
+        Field::Slot(slot) => ("storage", Some(B256::from(slot))),
+    };
+    let value = |value: U256| match conflict.field {
+        Field::Balance | Field::Nonce => json!(value),
+        Field::Code | Field::Slot(_) => json!(B256::from(value)),
+    };
+    json!({
+        "address": conflict.address,
+        "field": field,
+        "slot": slot,
+        "before": value(conflict.before),
+        "network": value(conflict.network),
+        "kept": value(conflict.kept),
+    })
+}

@@ -1,0 +1,64 @@
+//! Tests named chains under the usual faults, and that their failpoints are found.
+
+use super::*;
+use crate::plan::FIRST_SEED_WITH_CHAINS;
+use praline_types::failpoint::ChainFailpoint;
+
+fn settings(seed: u64, conditions: &str) -> Settings {
+    Settings {
+        conditions: conditions.parse().unwrap(),
+        ..Settings::new(FIRST_SEED_WITH_CHAINS + seed, STEPS)
+    }
+}
+
+#[test]
+fn a_cluster_runs_named_chains() {
+    for seed in 0..4 {
+        for conditions in [
+            "",
+            "+kill,+power-loss,+checkpoint",
+            "+wipe,+restore,+isolation",
+        ] {
+            let report = run(&settings(seed, conditions));
+            assert_eq!(report.violation, None, "{report}");
+        }
+    }
+}
+
+/// Searches from a seed that is known to find the failpoint.
+fn find(failpoint: ChainFailpoint, conditions: &str, first: u64) {
+    let found = (first..first + 100).find_map(|seed| {
+        Some((
+            seed,
+            failpoint
+                .run_with(|| run(&settings(seed, conditions)))
+                .violation?,
+        ))
+    });
+    let (seed, violation) = found.unwrap();
+    println!("{failpoint:?}: seed {seed}: {violation}");
+    assert_eq!(
+        run(&settings(seed, conditions)).violation,
+        None,
+        "the seed fails without the failpoint, too"
+    );
+}
+
+#[test]
+fn a_checkpoint_that_is_stored_before_the_named_chains() {
+    find(ChainFailpoint::FlushedLate, "+kill,+checkpoint", 0);
+}
+
+#[test]
+fn a_chain_that_stays_in_memory_after_a_snapshot() {
+    find(
+        ChainFailpoint::OpenAfterSnapshot,
+        "+isolation,+checkpoint",
+        0,
+    );
+}
+
+#[test]
+fn a_deleted_chain_that_is_served_under_its_name() {
+    find(ChainFailpoint::OpenAfterDeletion, "none", 0);
+}

@@ -1,0 +1,171 @@
+//! Tests the formats of named chains, which came with 0.4.0, and a cluster that still has a member of 0.3.0.
+
+use super::{RECIPIENT, archive, ended, kept_facts, make::pack_dir, old_programs, unpack};
+use crate::harness::{
+    Cluster, Connection, Running,
+    network::{DEV, Network, STORE, word},
+};
+use serde_json::{Value, json};
+use std::{
+    fs,
+    net::SocketAddr,
+    path::{Path, PathBuf},
+};
+
+const NAMES: [&str; 3] = ["plain", "fork", "copy"];
+
+fn data() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cluster/golden/chains-0.4.0.tar.gz")
+}
+
+async fn at(node: &Running, name: &str) -> Connection {
+    let connection = Connection::open(SocketAddr::from(([127, 0, 0, 1], node.port))).await;
+    connection.unwrap().at(format!("/chain/{name}"))
+}
+
+async fn facts(node: &mut Running) -> Value {
+    let mut facts = vec![node.ask("cluster_tokens", json!([])).await];
+    for name in NAMES {
+        let mut chain = at(node, name).await;
+        let head = chain
+            .ask("eth_getBlockByNumber", json!(["latest", false]))
+            .await;
+        facts.push(json!([
+            head["hash"],
+            chain.ask("eth_chainId", json!([])).await,
+            chain
+                .ask("eth_getStorageAt", json!([STORE, word(1), "latest"]))
+                .await,
+        ]));
+    }
+    facts.into()
+}
+
+#[tokio::test]
+#[ignore = "makes golden data"]
+async fn make() {
+    let (dir, elsewhere) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let mut network = Network::start(elsewhere.path(), &[]).await;
+    let networks = format!("--networks=net={}", network.url);
+    let mut node = Running::start(dir.path(), 1, &["--data-dir=data", &networks]).await;
+    node.ask(
+        "cluster_createToken",
+        json!([{"name": "ci", "role": "cheat", "only": ["pr-*"]}]),
+    )
+    .await;
+    node.ask("chain_create", json!([{"name": "gone"}])).await;
+    node.ask("chain_delete", json!(["gone"])).await;
+    let all = [
+        json!({"chainId": 5}),
+        json!({"fork": {"network": "net"}}),
+        json!({"from": "plain"}),
+    ];
+    for (name, mut options) in NAMES.into_iter().zip(all) {
+        (options["name"], options["ttl"]) = (name.into(), 0.into());
+        node.ask("chain_create", json!([options])).await;
+        let mut chain = at(&node, name).await;
+        chain
+            .ask("anvil_setStorageAt", json!([STORE, word(1), word(7)]))
+            .await;
+        if name == "fork" {
+            network.move_on().await;
+            chain
+                .ask("anvil_reset", json!([{"forking": {}, "keepChanges": true}]))
+                .await;
+        }
+        chain
+            .ask(
+                "eth_sendTransaction",
+                json!([{"from": DEV[0], "to": RECIPIENT, "value": "0x1"}]),
+            )
+            .await;
+    }
+    fs::write(
+        dir.path().join("facts.json"),
+        facts(&mut node).await.to_string(),
+    )
+    .unwrap();
+    let url = format!("--url=http://127.0.0.1:{}", node.port);
+    ended(&[], dir.path(), &["backup", "chain.backup", &url]).await;
+    node.stop().await;
+    pack_dir(dir.path(), &data());
+}
+
+#[tokio::test]
+async fn named_chains_of_0_4_0_open_and_are_restored_without_their_network() {
+    let dir = unpack(&data());
+    let (dir, kept) = (dir.path(), kept_facts(dir.path()));
+    assert_eq!(
+        [&kept[0][0]["only"][0], &kept[2][2], &kept[3][1]],
+        [&json!("pr-*"), &json!(word(7)), &json!("0x5")]
+    );
+    ended(&[], dir, &["verify", "data/node1"]).await;
+    ended(&[], dir, &["replay", "data/node1"]).await;
+    ended(
+        &[],
+        dir,
+        &[
+            "restore",
+            "chain.backup",
+            "--nodes=1",
+            "--data-dir=restored",
+        ],
+    )
+    .await;
+    for source in ["--data-dir=data", "--data-dir=restored"] {
+        let mut node = Running::start(dir, 1, &[source]).await;
+        assert_eq!(facts(&mut node).await, kept, "{source}");
+        at(&node, "plain").await.ask("evm_mine", json!([])).await;
+        node.kill().await;
+    }
+}
+
+#[tokio::test]
+async fn chains_and_their_tokens_wait_until_each_member_is_upgraded() {
+    for old in old_programs() {
+        let old: Vec<&str> = old.iter().map(String::as_str).collect();
+        let mut cluster = Cluster::unpacked(&archive("0.1.0", "three"));
+        cluster.nodes[2].start_through(&old);
+        for node in &mut cluster.nodes {
+            node.launch();
+        }
+        for node in &mut cluster.nodes {
+            node.until_listening().await;
+        }
+        let calls = [
+            ("chain_create", json!([{"name": "a"}])),
+            (
+                "cluster_createToken",
+                json!([{"name": "a", "role": "read", "only": ["a"]}]),
+            ),
+        ];
+        for leader in ["node3", "node1"] {
+            cluster.nodes[0]
+                .call_until_leader("cluster_transferLeader", json!([leader]))
+                .await;
+            for (method, params) in &calls {
+                let refusal = cluster.nodes[1]
+                    .call(method, params.clone())
+                    .await
+                    .unwrap_err()
+                    .to_string();
+                assert!(
+                    refusal.contains("node3"),
+                    "{method} under {leader}: {refusal}"
+                );
+            }
+            for node in &cluster.nodes {
+                node.call_until_leader("evm_mine", json!([])).await;
+            }
+        }
+        cluster.nodes[2].stop().await;
+        cluster.nodes[2].start_through(&[]);
+        cluster.nodes[2].restart().await;
+        cluster.nodes[2]
+            .call_until_leader("evm_mine", json!([]))
+            .await;
+        for (method, params) in calls {
+            cluster.nodes[1].ask(method, params).await;
+        }
+    }
+}
