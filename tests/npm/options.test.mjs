@@ -103,7 +103,11 @@ test("the README's examples compile strictly, and the provider has viem's type",
 import type { EIP1193Provider } from 'viem';
 const typed: EthereumProvider = provider;
 export const ofViem: EIP1193Provider = typed;
-export const chainId: string = (await typed.once('connect')).chainId;`;
+export const chainId: string = (await typed.once('connect')).chainId;
+import { chainsFixture, startNode } from 'praline-node/vitest';
+export const base: string = (await startNode({ chains: ['base', 901], networks: { base: 'https://base.example' } })).chains.base;
+await chainsFixture(async (url) => new URL(url))({ task: {} }, async (chains) => void chains.base.port);
+export const kept: string = (await (await typed.chain('base')).refreshFork({ dryRun: true })).conflicts[0].kept;`;
   // A block that begins with a file's name is a program of its own.
   const isWhole = (code) => code.startsWith('// ');
   const programs = [[...blocks.filter((code) => !isWhole(code)), more].join('\n'), ...blocks.filter(isWhole)];

@@ -144,7 +144,7 @@ async function bridgeOf(t) {
 test('eight workers relay deposits between two forks, and each fact is fetched once', async (t) => {
   const { project, networks, variables } = await bridgeOf(t);
   for (let copy = 1; copy < 8; copy++) cpSync(join(project, 'bridge.test.mjs'), join(project, `bridge${copy}.test.mjs`));
-  await passes(/Tests {2}16 passed \(16\)/, project, process.execPath, [...VITEST, '--maxWorkers=8', '--testTimeout=60000'], variables);
+  await passes(/Tests {2}16 passed \(16\)/, project, process.execPath, [...VITEST, '--maxWorkers=8'], variables);
   for (const { facts } of networks) {
     // Only the branches read this account.
     assert.ok(facts.some((fact) => /0a11ce"/i.test(fact)), facts.join('\n'));
@@ -152,10 +152,13 @@ test('eight workers relay deposits between two forks, and each fact is fetched o
   }
 });
 
-test("a bridge's failed test names the chain that refused", async (t) => {
+test("a bridge passes with the networks of foundry.toml, and its failed test names the chain that refused", async (t) => {
   const { project, variables } = await bridgeOf(t);
+  writeFileSync(join(project, 'foundry.toml'), '[rpc_endpoints]\nmainnet = "${MAINNET_URL}"\nbase = "${BASE_URL}"\n');
+  replaceIn(join(project, 'setup.mjs'), /{ networks, /, '{ ');
+  await passes(/Tests {2}2 passed \(2\)/, project, process.execPath, VITEST, variables);
   replaceIn(join(project, 'bridge.test.mjs'), /25 \* 3600/, "here === 'base' ? 25 * 3600 : 3600");
-  const { output } = await run(project, process.execPath, [...VITEST, '--testTimeout=60000'], variables);
+  const { output } = await run(project, process.execPath, VITEST, variables);
   assert.match(output, /1 failed \| 1 passed/);
   assert.deepEqual([...output.matchAll(/Failures on the chain (\w+) of this test:\n.*too early/g)].map(([, name]) => name), ['base'], output);
 });

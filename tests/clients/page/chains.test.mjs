@@ -60,7 +60,8 @@ test('the list has sizes and ends, and fits a phone', async () => {
   await shows('.switch', '902');
   await choose('All 3 chains');
   await shows('.chains tr', /side\s*901\s*1\s*[\d.]+ [kM]?B/);
-  await shows('.chains tr', /902\s*902\s*0\s*[\d.]+ [kM]?B\s*in (2 h|1 h 59 min)/);
+  // The node adds an eighth to the time to live.
+  await shows('.chains tr', /902\s*902\s*0\s*[\d.]+ [kM]?B\s*in 2 h 1\d min/);
   assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 390);
   await page.setViewportSize({ width: 1280, height: 900 });
 });
