@@ -27,7 +27,8 @@ test('the exports, their methods and the options are the listed ones', () => {
 
 test('each option sets a key or flag of the program', () => {
   const [keys, flags] = [listed('key'), listed('flag praline')];
-  const missing = options.filter(([, { config, flag }]) => (config && !keys.includes(config)) || (flag && !flags.includes(flag)));
+  // The keys of a table such as `networks` are the user's.
+  const missing = options.filter(([, { config, flag }]) => (config?.includes('.') && !keys.includes(config)) || (flag && !flags.includes(flag)));
   assert.deepEqual(missing, []);
 });
 
