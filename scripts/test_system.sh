@@ -78,7 +78,7 @@ ssize_t readlink(const char *path, char *to, size_t room) {
     return strcmp(path, "/proc/self/exe") ? readlinkat(AT_FDCWD, path, to, room) : snprintf(to, room, "%s", WRAPPER);
 }
 SOURCE
-    # The default processor signs pointers, whose emulation makes a blob take a minute.
+    # A common processor of servers. The default one also has extensions that are slow to emulate.
     wrapper arm64 qemu-aarch64 -cpu neoverse-n1 -L /usr/aarch64-linux-gnu -E LD_PRELOAD="$work/self.so" "$work/$triple/praline"
 }
 
@@ -92,7 +92,7 @@ for name; do
 done
 
 export PRALINE="$work/$system/praline" PRALINE_TEST_OTHERS="$others" PRALINE_TEST_SYSTEM="$system" PRALINE_COUNTS="$work/counts"
-# The first blob makes a node load the setup of KZG, which under qemu takes longer than cast waits.
+# Under qemu, the proofs of a blob take longer than cast waits.
 export ETH_RPC_TIMEOUT=600
 code=0
 

@@ -29,10 +29,13 @@ import { Counter, Environment, Reverter, Token } from '../lib/contracts.mjs';
 import { accounts, agree, event, pralineOnly, restoreMining, rpc, urls, webSocketUrls, wrongInAnvil } from '../lib/nodes.mjs';
 import { serve } from '../lib/serve.mjs';
 
+// Under qemu, a node takes most of a minute for the cell proofs of one blob.
+const timeout = process.env.PRALINE_TEST_SYSTEM ? 600_000 : 60_000;
+
 const to = '0x00000000000000000000000000000000000f1e3a';
 const account = privateKeyToAccount(accounts[3].privateKey);
 const clientOn = (node, key = account) =>
-  createTestClient({ mode: 'anvil', chain: foundry, transport: http(urls[node], { timeout: 60_000 }), account: key, pollingInterval: 25, cacheTime: 0 })
+  createTestClient({ mode: 'anvil', chain: foundry, transport: http(urls[node], { timeout }), account: key, pollingInterval: 25, cacheTime: 0 })
     .extend(publicActions)
     .extend(walletActions);
 const clients = urls.map((_, node) => clientOn(node));
@@ -157,7 +160,7 @@ describe('viem: contracts and transactions', () => {
     const cluster = await serve('three');
     try {
       const over = (nodes) =>
-        createWalletClient({ account, chain: foundry, transport: fallback(nodes.map((url) => http(url, { timeout: 60_000 }))), pollingInterval: 25, cacheTime: 0 })
+        createWalletClient({ account, chain: foundry, transport: fallback(nodes.map((url) => http(url, { timeout }))), pollingInterval: 25, cacheTime: 0 })
           .extend(publicActions);
       const send = async (client) => client.waitForTransactionReceipt({ hash: await client.sendTransaction({ to, value: 1n }) });
       await send(over(cluster.urls));
