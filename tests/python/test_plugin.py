@@ -138,6 +138,15 @@ def test_coverage_is_the_sum_of_all_workers_and_nodes(python, project, deploy):
     assert summed == [line for line in one if not line.startswith("TN:")]
 
 
+def test_coverage_names_its_gaps(python, project):
+    (project / "test_vault.py").write_text(MEASURED)
+    with (project / "src/Vault.sol").open("a") as source:
+        source.write("// More.\n")
+    output = python("-m", "pytest", "-n2", "--praline-cov")
+    assert "Incomplete: `src/Vault.sol` was edited after its compilation" in output
+    assert "Nothing was measured" not in output
+
+
 def test_a_line_that_one_node_leaves_undecided_is_not_missed():
     coverage = Coverage()
     for lines in {(1,): 0, (2,): 0, (3,): 1}, {(1,): 0}, {(1,): 0, (2,): 0, (3,): 2}:

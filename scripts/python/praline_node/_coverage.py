@@ -30,7 +30,8 @@ class Coverage:
         if "error" in response:
             self.warnings.add(f"the counts of a node are missing: {response['error']['message']}")
         elif report := response["result"]:
-            self.add({file["path"]: _items_of(file) for file in report["files"]}, report["warnings"])
+            gaps = [gap["message"] for gap in report["gaps"]]
+            self.add({file["path"]: _items_of(file) for file in report["files"]}, report["warnings"] + gaps)
 
     def add(self, files: Files, warnings: Collection[str]) -> None:
         self.warnings.update(warnings)

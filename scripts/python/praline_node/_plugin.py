@@ -147,7 +147,7 @@ class CoveragePlugin:
     def pytest_terminal_summary(self, terminalreporter: Any) -> None:
         terminalreporter.section("Solidity coverage")
         nothing = ["Nothing was measured: no test has started a node in a compiled project."]
-        for line in self._coverage.table() if self._coverage.files else nothing:
+        for line in self._coverage.table() if self._coverage.files or self._coverage.warnings else nothing:
             terminalreporter.line(line)
         for warning in sorted(self._coverage.warnings):
-            terminalreporter.line(f"Warning: {warning}", yellow=True)
+            terminalreporter.line(f"Incomplete: {warning}.", yellow=True)

@@ -29,6 +29,8 @@ pub(super) enum CoverageError {
         "the node knows no sources of a project; start it in a compiled project, or run `praline publish`"
     )]
     NoSources,
+    #[error("no source is left to report; `--exclude` may match too much")]
+    AllExcluded,
     #[error("the coverage of lines is {lines}, below the minimum of {min} %")]
     TooLow { lines: Share, min: f64 },
     #[error(
@@ -135,7 +137,11 @@ async fn show(flags: &CoverageFlags, printer: &Printer) -> Result<(), CoverageEr
             .gaps
             .iter()
             .for_each(|gap| printer.warning(&gap.message));
-        return Err(CoverageError::NoSources);
+        return Err(if flags.exclude.is_empty() {
+            CoverageError::NoSources
+        } else {
+            CoverageError::AllExcluded
+        });
     }
     if let Some(path) = &flags.lcov {
         reports::write(path, &report.lcov())?;

@@ -63,6 +63,7 @@ impl Coverage {
         };
         survey.unreadable_artifacts();
         survey.unmeasured_runs(self);
+        survey.earlier_versions(self);
         survey.absent_sources();
         survey.edited_sources();
         let mut report = CoverageReport::new(
@@ -159,6 +160,25 @@ impl Survey<'_> {
                 "a member of an earlier version has run sources with assembly",
                 Some(lines),
             );
+        }
+    }
+
+    /// Names the files of which only another text has run.
+    fn earlier_versions(&mut self, coverage: &Coverage) {
+        let is_outdated = |file: &&File| {
+            coverage.paths.contains(&file.path) && !coverage.sources.contains_key(&file.key())
+        };
+        let outdated = Vec::from_iter(
+            self.files
+                .values()
+                .map(|counted| counted.file)
+                .filter(is_outdated),
+        );
+        for File { path, .. } in outdated {
+            let problem = format!(
+                "only an earlier compilation of `{path}` has run; deploy its contracts again"
+            );
+            self.add(GapKind::UnknownCode, &problem, Some(0));
         }
     }
 

@@ -65,6 +65,9 @@ pub struct Coverage {
     /// By the [key](File::key) of the source.
     sources: BTreeMap<B256, Counts>,
     builds: BTreeSet<Build>,
+    /// The paths of those sources.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    paths: BTreeSet<String>,
     /// The hashes of the sources that contracts may have run unnoticed, by the reason and the contract's name.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     unmeasured: BTreeMap<GapKind, BTreeMap<String, BTreeSet<B256>>>,
@@ -285,7 +288,10 @@ impl Coverage {
                 .range(*offset..offset + file.source.flow().nodes.len())
                 .peekable();
             if own.peek().is_some() {
-                let sums = self.sources.entry(file.key()).or_default();
+                let sums = self.sources.entry(file.key()).or_insert_with(|| {
+                    self.paths.insert(file.path.clone());
+                    Counts::new()
+                });
                 own.for_each(|(step, count)| add(sums, (step - offset) as u32, *count));
             }
         }
@@ -306,6 +312,7 @@ impl Coverage {
     /// Adds other sums.
     pub fn merge(&mut self, other: &Self) {
         self.builds.extend(&other.builds);
+        self.paths.extend(other.paths.iter().cloned());
         for (kind, contracts) in &other.unmeasured {
             for (name, hashes) in contracts {
                 self.unmeasured
@@ -337,7 +344,13 @@ impl Coverage {
             .values()
             .flatten()
             .map(|(name, hashes)| name.len() + hashes.len() * size_of::<B256>());
-        self.sources.values().map(source).chain(unmeasured).sum()
+        let paths = self.paths.iter().map(String::len);
+        self.sources
+            .values()
+            .map(source)
+            .chain(unmeasured)
+            .chain(paths)
+            .sum()
     }
 
     /// Returns the coverage of the project's sources. `include` has words of [`INCLUDED`]; others are ignored.

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { AbiCoder, getCreateAddress } from 'ethers';
 import { freePorts, isWindows, praline, root, skipped } from '../../clients/lib/serve.mjs';
 import { clientOf } from '../node.mjs';
-import { FORGE, OWNER, measuring, run, withForge, withHardhat } from './projects.mjs';
+import { FORGE, OWNER, build, measuring, run, withForge, withHardhat } from './projects.mjs';
 
 const box = (name, step = 1) => `contract ${name} {
   uint256 public total;
@@ -70,6 +70,8 @@ test('contracts with one code, one name or nearly one code are told apart', FORG
     const coin = await node.deploy(`out/Heirs.sol/${name}.json`);
     await node.send(coin, 'add(uint256)', 1);
     assert.match(await node.trace(coin, 'add(uint256)', 0), new RegExp(`at ${name}\\.add \\(src/Coin\\.sol:4\\)`));
+    // A report waits for the measurement, which needs the creation's block.
+    await node.rows();
     await node.call('evm_revert', snapshot);
   }
   assert.deepEqual(await node.hits('src/Coin.sol'), { 3: 2, 4: 2, 5: 2 });
@@ -136,6 +138,20 @@ test('what a factory creates under Hardhat’s overrides is known, and so are a 
   assert.deepEqual(await node.gaps(), []);
   appendFileSync(join(cwd, 'contracts/Box.sol'), '\n// More.');
   assert.deepEqual(await node.gaps(), [['editedSource', 0]]);
+});
+
+test('a report says that only an earlier compilation of a file has run', FORGE, async (t) => {
+  const cwd = await withForge(t, { 'src/A.sol': box('A') });
+  const node = await measuring(t, cwd);
+  const old = await node.deploy('out/A.sol/A.json');
+  await node.gaps();
+  writeFileSync(join(cwd, 'src/A.sol'), box('A', 2));
+  await build(cwd);
+  await node.send(old, 'add(uint256)', 1);
+  assert.deepEqual([await node.gaps(), await node.hits('src/A.sol')], [[['unknownCode', 0]], { 3: 0, 4: 0, 5: 0 }]);
+  await node.send(await node.deploy('out/A.sol/A.json'), 'add(uint256)', 1);
+  assert.deepEqual([await node.gaps(), await node.hits('src/A.sol')], [[], ADDED]);
+  await assert.rejects(node.command('coverage', '--exclude', 'src'), { stderr: /`--exclude` may match too much/ });
 });
 
 test('assembly and an empty catch have their statements and branches', FORGE, async (t) => {

@@ -23,11 +23,13 @@ function write(project, files) {
   }
 }
 
+export const build = (project) => run(forge, ['build', '--offline', '--use', join(projects, 'foundry/solc')], project);
+
 /** Returns the root of a compiled project of Foundry. */
 export async function withForge(t, files) {
   const project = join(temporary(t), 'a/b/app');
   write(project, { 'foundry.toml': '', ...files });
-  await run(forge, ['build', '--offline', '--use', join(projects, 'foundry/solc')], project);
+  await build(project);
   return project;
 }
 

@@ -130,6 +130,14 @@ for (const version of [2, 3]) {
       assert.ok(JSON.parse(read('gas-report.json')).some((row) => row.function === 'pay(uint256)' && row.calls === 2));
     });
 
+    test('a report names its gaps', async (t) => {
+      const text = read('contracts/Till.sol');
+      t.after(() => writeFileSync(join(project.folder, 'contracts/Till.sol'), text));
+      writeFileSync(join(project.folder, 'contracts/Till.sol'), `${text}// More.\n`);
+      const { output } = await project.run([...specs('pay'), '--praline-cov']);
+      assert.match(output, /Incomplete: `contracts.Till.sol` was edited/);
+    });
+
     test('no node outlives a Hardhat that is killed', async (t) => {
       const hardhat = project.begin(specs('waits'));
       t.after(() => hardhat.stop());

@@ -52,7 +52,8 @@ function sumOfCoverage(/** @type {any[]} */ reports) {
     const undecidedBranches = first.undecidedBranches + first.branches.length - branches.length;
     return { ...first, lines, functions, branches, statements, undecidedStatements, undecidedBranches };
   });
-  return { files, builds: [...new Set(all('builds'))], warnings: [...new Set(all('warnings'))] };
+  const gaps = [...new Map(all('gaps').map((gap) => [gap.message, gap])).values()];
+  return { files, gaps, builds: [...new Set(all('builds'))], warnings: [...new Set(all('warnings'))] };
 }
 
 /** @type {(nodes: Node[], root: string, min?: number) => Promise<boolean>} */
