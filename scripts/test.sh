@@ -6,8 +6,8 @@
 #   scripts/test.sh STEP…           these steps, after the builds and installs that they need
 #   scripts/test.sh --only STEP…    these steps alone, with whatever is built and installed
 #
-#   --weekly    adds the steps of the scheduled workflow: the JavaScript tracers, all of coverage's accuracy, three more
-#               topologies for the clients, and the programs for arm64 and Windows, under qemu and Wine
+#   --weekly    adds the steps of the scheduled workflow: the JavaScript tracers, the site, all of coverage's accuracy, three
+#               more topologies for the clients, and the programs for arm64 and Windows, under qemu and Wine
 #   --anvil     adds a run of the clients against anvil, which checks the tests
 #   --list      prints the selected steps instead of running them
 #
@@ -20,13 +20,13 @@ cd "$(dirname "$0")/.." || exit 1
 
 # The schedule. A group's steps run in order; `side_by_side` runs two groups at a time. Steps in two groups must not write to the
 # same directory. The tests in `timed` have tight time limits, so nothing runs beside them.
-installs='clients-install pip recipes-install npm-install projects-install peers-install lints proxy browser'
+installs='clients-install pip recipes-install npm-install projects-install peers-install lints site proxy browser'
 builds='tab build old check js-tracer'
 timed='rust upgrade machines page tabs web3-own arm64 windows'
 shared=('projects-on-one projects-on-three drop-in' clients-on-three clients-on-one clients-on-two-of-three clients-on-anvil npm
     clients-on-branch clients-on-three-in-one recipes wheel plugin like measured accuracy month)
 second_tier='check lints tab tabs npm npm-install wheel old upgrade'
-weekly='js-tracer accuracy clients-on-one clients-on-two-of-three clients-on-three-in-one arm64 windows'
+weekly='js-tracer site accuracy clients-on-one clients-on-two-of-three clients-on-three-in-one arm64 windows'
 known="$builds $installs $timed ${shared[*]}"
 
 # Prints the steps that prepare a step.
@@ -59,6 +59,7 @@ perform() {
     old) [[ -n "${PRALINE_OLD:-}" ]] || scripts/old.sh --last >"$log/old" ;;
     build) cargo test --locked --workspace --no-run ;;
     lints) scripts/lint.sh ;;
+    site) scripts/site.sh && echo "site 1 0 0" >>"$counts" ;;
     # The contracts are compiled here, so that suites that run side by side only read them.
     clients-install) scripts/npm_install.sh tests/clients && node tests/clients/lib/contracts.mjs >/dev/null ;;
     recipes-install | npm-install) scripts/npm_install.sh "tests/${1%-install}" ;;
@@ -78,7 +79,7 @@ perform() {
     projects-on-*) node tests/projects/run.mjs "${1#projects-on-}" ;;
     drop-in)
         node tests/projects/alone.mjs drop-in.test.mjs stacks/test.mjs stacks/lines.test.mjs stacks/profile.test.mjs \
-            stacks/remembered.test.mjs stacks/sourcify.test.mjs coverage/accuracy.test.mjs
+            stacks/remembered.test.mjs stacks/sourcify.test.mjs coverage/accuracy.test.mjs guides/test.mjs
         ;;
     accuracy)
         PRALINE_COVERAGE_SETS=tokens,governance,uniswap,accounts,solady,morpho PRALINE_COVERAGE_BUILDS=plain,optimizer,viaIR \

@@ -22,6 +22,10 @@ jobs:
             run: PRALINE_LOAD_SECONDS=1800 cargo test --locked --release --test cluster -- --ignored --test-threads 1 endurance fifty_leaders away_for_ten
           - name: simulator
             run: PRALINE_SIM_SEEDS=$((GITHUB_RUN_NUMBER * 5000))-$((GITHUB_RUN_NUMBER * 5000 + 4999)) cargo test --locked --release -p simulator --test seeds
+          - name: simulator with named chains
+            run: PRALINE_SIM_SEEDS=$((1000000 + GITHUB_RUN_NUMBER * 1000))-$((1000999 + GITHUB_RUN_NUMBER * 1000)) cargo test --locked --release -p simulator --test seeds
+          - name: many chains
+            run: 'PRALINE_MANY_CHAINS=1 cargo test --locked --test cluster chains::durability'
           - name: random requests
             run: PRALINE_NOISE_SECONDS=900 cargo test --locked -p praline-rpc noise_for_long -- --ignored
           - name: fuzzing
@@ -29,7 +33,7 @@ jobs:
           - name: JavaScript tracers
             run: cargo test --locked -p praline-chain -p praline-chain-runs -p praline-rpc --features praline-chain/js-tracer,praline-rpc/js-tracer
           - name: weekly steps
-            run: scripts/test.sh js-tracer accuracy clients-on-one clients-on-two-of-three clients-on-three-in-one
+            run: scripts/test.sh js-tracer site accuracy clients-on-one clients-on-two-of-three clients-on-three-in-one
           - name: arm64 and Windows
             run: scripts/test.sh arm64 windows
           - name: real tools
