@@ -6,6 +6,7 @@
 #   scripts/bench.sh --fork [--target 'NAME=COMMAND']…    forks of a live network that is 50 ms away
 #   scripts/bench.sh --branches [ROUNDS]                  a vitest suite with a clean chain for each test
 #   scripts/bench.sh --coverage [ROUNDS]                  a real Hardhat suite with coverage, beside solidity-coverage
+#   scripts/bench.sh --costs [SCENE…]                     the default command, idle nodes, many artifacts and chains; fails above its floors
 #   scripts/bench.sh --growth [--quick] [SCENE…]          the cost of requests at ten times the size; fails above its floors
 #   scripts/bench.sh --month [--days N] [--blocks N] [--no-anvil] [--short]
 #                                                         a team's chain for 30 days of 86,400 blocks; fails above its floors
@@ -46,6 +47,11 @@ fi
 for project in tests/clients tests/projects/hardhat2; do
   npm ci --prefix "$project" --ignore-scripts --no-audit --no-fund >&2
 done
+if [[ "${1:-}" == --costs ]]; then
+    shift
+    program
+    exec node benches/costs/main.mjs "$@"
+fi
 if [[ "${1:-}" == --branches ]]; then
     shift
     npm ci --prefix tests/recipes --ignore-scripts --no-audit --no-fund >&2
