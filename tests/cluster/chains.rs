@@ -141,6 +141,23 @@ async fn the_flag_makes_forks_and_empty_chains_that_continue_after_a_restart() {
         ];
         assert!(shown.iter().all(|text| !text.contains(host)), "{shown:?}");
         assert!(shown[4].contains("it has: base, old"), "{}", shown[4]);
+        let url = format!("--url=http://127.0.0.1:{}", node.port);
+        let created = run(
+            dir.path(),
+            ["chain", "create", "pr", "--fork", "base", "--env", &url],
+        )
+        .await;
+        assert!(
+            created.stdout.ends_with("/chain/pr\nCHAIN_ID=777\n"),
+            "{}",
+            created.stderr
+        );
+        let refreshed = run(
+            dir.path(),
+            ["fork", "refresh", &format!("{url}/chain/none")],
+        )
+        .await;
+        assert_refused(&refreshed, 1, &["there is no chain `none`"]);
         let printed = node.stop().await;
         assert!(
             printed.contains("/chain/old    id 777, a fork of old at block 2"),
@@ -224,8 +241,9 @@ async fn a_chain_is_created_copied_and_deleted_at_any_node() {
         .ask("eth_sendTransaction", storing(&contract, 1, 9))
         .await;
     for (from, name, value, head) in [("a", "b", 7, 2), ("a/branch/x", "c", 9, 3)] {
-        for _ in 0..2 {
-            chain
+        for node in [third, first] {
+            at(node, "/")
+                .await
                 .ask(
                     "chain_create",
                     json!([{"name": name, "from": from, "ttl": 0}]),

@@ -11,6 +11,7 @@ use crate::{
     node::clock,
     telemetry::{Printer, bytes_text},
 };
+use praline_chain::tokens::hide;
 use serde_json::{Value, json};
 
 pub(super) fn run(action: &ChainAction, printer: &Printer) -> Result<(), CliError> {
@@ -91,6 +92,6 @@ fn row(chain: &ChainInfo) -> [String; 7] {
             Some(seconds @ ..172_800) => format!("in {} h", seconds / 3_600),
             Some(seconds) => format!("in {} days", seconds / 86_400),
         },
-        chain.url.clone(),
+        hide(&chain.url),
     ]
 }

@@ -137,7 +137,8 @@ pub(super) fn translate(words: impl IntoIterator<Item = OsString>) -> Vec<OsStri
             out.push(word);
             continue;
         };
-        if text == "--" {
+        // `praline chain create` has a `--fork` of its own.
+        if text == "--" || (text == "create" && out.last().is_some_and(|last| last == "chain")) {
             out.push(word);
             out.extend(rest);
             return out;

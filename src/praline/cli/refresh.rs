@@ -86,7 +86,7 @@ fn text(report: &Report) -> String {
             .chain(report.conflicts.iter().map(row))
             .collect::<Vec<_>>();
         text.extend([
-            "\n\nBoth sides have changed these values, and yours stay:\n",
+            "\n\nBoth sides have changed these values. Yours stay, or the higher nonce:\n",
             &table::aligned(&rows),
         ]);
     }

@@ -2,7 +2,7 @@
 //!
 //! *Invariants.* A node's own name comes first. A relayed call is not relayed again, and needs the rights of both members.
 
-use super::{METHODS as ALL, urls::Urls};
+use super::{METHODS as ALL, branches, chains, urls::Urls};
 use crate::{
     context::{
         call::{Call, RpcResult},
@@ -106,7 +106,7 @@ pub(crate) fn silent(peers: &Peers) -> Option<String> {
 
 /// Returns whether a method may be about another member's URLs.
 pub(super) fn concerns(method: &str) -> bool {
-    method.starts_with("branch_") || method.starts_with("chaos_")
+    method.starts_with("branch_") || method.starts_with("chaos_") || method == "chain_create"
 }
 
 /// Runs such a method here, as `local` does, or at the member that has the name in its parameters.
@@ -124,6 +124,14 @@ pub(super) async fn run(
             ask_all(peers, &message(), QUICK).collect().await,
         );
     }
+    if call.method == "chain_create" {
+        let source = copied_branch(call, params).await;
+        let elsewhere = source.as_ref().filter(|(urls, name)| !urls.has(name));
+        return match elsewhere.and_then(|(urls, name)| Some((urls.main.context().peers()?, name))) {
+            Some((peers, name)) => at_owner(peers, name.clone(), &message(), local).await,
+            None => local.await,
+        };
+    }
     let is_own = |name: &Name| Urls::of(&call.context).is_none_or(|urls| urls.has(name));
     let (named, new) = params
         .and_then(|params| names_in(call.method, params))
@@ -137,9 +145,32 @@ pub(super) async fn run(
             peer.name
         )));
     }
-    let Some(name) = named.filter(|name| !is_own(name)) else {
-        return local.await;
+    match named.filter(|name| !is_own(name)) {
+        Some(name) => at_owner(peers, name, &message(), local).await,
+        None => local.await,
+    }
+}
+
+/// Returns the chain and the branch that a `chain_create` copies. The method itself reports invalid parameters.
+async fn copied_branch(call: &Call, params: Option<&str>) -> Option<(Arc<Urls>, Name)> {
+    let (Some(Name::Branch(from)), _) = names_in("branch_create", params?)? else {
+        return None;
     };
+    let (chain, branch) = from.split_once(branches::PREFIX)?;
+    call.caller.check_chain(Some(chain)).ok()?;
+    let urls = chains::open(&chains::of(call).ok()?, call, chain)
+        .await
+        .ok()?;
+    Some((urls, Name::Branch(branch.to_owned())))
+}
+
+/// Sends a call to the member that has a name. If none has it, `local` gives the result.
+async fn at_owner(
+    peers: &Peers,
+    name: Name,
+    message: &Message,
+    local: impl Future<Output = RpcResult>,
+) -> RpcResult {
     let Some(peer) = owner(peers, name).await else {
         return match peers.isolation().filter(|isolation| isolation.is_partition) {
             Some(isolation) => Err(RpcError::limit_exceeded(isolation.reason)),
@@ -151,7 +182,7 @@ pub(super) async fn run(
             }),
         };
     };
-    match ask::<Outcome>(peers, peer.id, &message(), CALL_LIMIT).await {
+    match ask::<Outcome>(peers, peer.id, message, CALL_LIMIT).await {
         Some(outcome) => outcome
             .map(|json| Json::raw(Vec::from(json)))
             .map_err(|json| RpcError::from_json(&json)),

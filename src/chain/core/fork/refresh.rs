@@ -234,6 +234,8 @@ impl Chain {
         let mut conflicts = Vec::new();
         let mut merged = |field, [before, kept, network]: [U256; 3]| {
             if before != kept && before != network && network != kept {
+                // With a lower nonce, the next creation would collide with one of the network.
+                let kept = if field == Field::Nonce { kept.max(network) } else { kept };
                 conflicts.push(Conflict {
                     address,
                     field,
@@ -241,6 +243,7 @@ impl Chain {
                     network,
                     kept,
                 });
+                return kept;
             }
             if before == kept { network } else { kept }
         };

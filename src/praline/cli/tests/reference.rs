@@ -190,6 +190,8 @@ fn write_config_keys(out: &mut String, limits_page: &str) {
          `[[account]]` and `[[member]]` are examples.\n",
     );
     let mut undocumented = config_keys();
+    // The main chain's name of `fork.network`.
+    undocumented.remove("chains.NAME.fork.url");
     for section in config_tables() {
         writeln!(out, "\n### `{}`\n\n{}", section.header, section.comment).unwrap();
         let rows = section.keys.iter().map(|key| {

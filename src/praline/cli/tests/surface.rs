@@ -47,6 +47,23 @@ fn keys_below(header: &str) -> Option<Vec<String>> {
 pub(super) fn config_keys() -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     for table in keys_below("").unwrap() {
+        // The keys of these tables are free names.
+        if table == "networks" {
+            names.insert("networks.NAME".to_owned());
+            continue;
+        }
+        if table == "chains" {
+            for key in keys_below("[chains.NAME]").unwrap() {
+                let name = format!("chains.NAME.{key}");
+                match keys_below(&format!("[{name}]")) {
+                    Some(inner) => {
+                        names.extend(inner.iter().map(|inner| format!("{name}.{inner}")))
+                    }
+                    None => names.extend([name]),
+                }
+            }
+            continue;
+        }
         let keys =
             keys_below(&format!("[{table}]")).or_else(|| keys_below(&format!("[[{table}]]")));
         names.extend(keys.unwrap().iter().map(|key| format!("{table}.{key}")));
