@@ -167,6 +167,7 @@ async fn the_flag_makes_forks_and_empty_chains_that_continue_after_a_restart() {
     let start = async |chains| run(dir.path(), ["--nodes=1", "--port=0", "--chains", chains]).await;
     assert_refused(&start("locked").await, 2, &["NO_SUCH_KEY"]);
     assert_refused(&start("bse").await, 1, &["no network `bse`", "base"]);
+    assert_refused(&start("base@1,base@2").await, 2, &["listed twice"]);
     assert_refused(&start("a/b").await, 2, &["letters"]);
 }
 

@@ -74,8 +74,11 @@ impl CallError {
 
     /// Explains a status, in the node's own words if the body has them. A proxy responds with a page.
     fn of_status(status: StatusCode, body: &[u8]) -> Self {
-        let json = serde_json::from_slice::<Value>(body).unwrap_or_default();
-        let said = json["error"]["message"].as_str().map(hide);
+        let said = match serde_json::from_slice::<Value>(body) {
+            Ok(json) => json["error"]["message"].as_str().map(hide),
+            Err(_) => Some(hide(String::from_utf8_lossy(body).trim())),
+        };
+        let said = said.filter(|text| !text.is_empty() && !text.starts_with('<'));
         let message = match status.as_u16() {
             300..=399 => "it redirects; name the final URL, which may begin with https://",
             401 => "it needs a valid token, as in http://HOST:PORT/t/TOKEN",

@@ -17,7 +17,7 @@ use praline_chain::{
 };
 use praline_upstream::UpstreamUrl;
 use serde::{Deserialize, Deserializer};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The greatest chain id that JavaScript clients do not round.
 const CHAIN_ID_MAX: u64 = (1 << 53) - 1;
@@ -40,7 +40,11 @@ impl<'de> Deserialize<'de> for Network {
 
 /// A table `[chains.NAME]`. Its keys have the names that they have for the main chain.
 #[derive(Clone, Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields, default)]
+#[serde(
+    deny_unknown_fields,
+    default,
+    expecting = "a table `[chains.NAME]`; the main chain's keys belong in `[chain]`"
+)]
 pub(super) struct NamedSection {
     fork: ForkKeys,
     chain: ChainKeys,
@@ -158,7 +162,7 @@ pub(super) fn resolve(
         check_name(name)
             .map_err(|message| invalid("networks", "")(message.replace("a chain", "a network")))?;
     }
-    let mut sections = file.chains.clone();
+    let (mut sections, mut seen) = (file.chains.clone(), BTreeSet::new());
     for text in file
         .cluster
         .chains
@@ -169,6 +173,11 @@ pub(super) fn resolve(
         let (name, ForkKeys { network, block }) = listed(text)
             .map(|(name, section)| (name, section.fork))
             .map_err(invalid("cluster", "chains"))?;
+        if !seen.insert(name.clone()) {
+            return Err(invalid("cluster", "chains")(format!(
+                "`{name}` is listed twice; a second fork of a network needs `[chains.NAME]`"
+            )));
+        }
         let section = sections.entry(name).or_insert_with(|| NamedSection {
             fork: ForkKeys {
                 network,

@@ -70,7 +70,11 @@ fn every_wrong_value_is_named_with_file_line_and_key() {
         ),
         (
             "[chains]\nchain_id = 1",
-            "lab.toml:13: `chains`: there is no such key; expected one of `cluster`, `chain`, `mining`, `accounts`, `account`, `fork`, `server`, `peers`, `storage`, `files`, `measure`, `display`, `process`, `member`",
+            "lab.toml:14: `chains.chain_id`: invalid type: integer `1`, expected a table `[chains.NAME]`; the main chain's keys belong in `[chain]`",
+        ),
+        (
+            "[chan]\nchain_id = 1",
+            "lab.toml:13: `chan`: there is no such key; expected one of `cluster`, `chain`, `mining`, `accounts`, `account`, `fork`, `networks`, `chains`, `server`, `peers`, `storage`, `files`, `measure`, `display`, `process`, `member`",
         ),
         (
             "[chain]\nhardfork = \"verkle\"",

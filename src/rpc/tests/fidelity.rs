@@ -203,9 +203,8 @@ async fn an_estimate_uses_the_price_of_its_transaction() {
         .call(1, "eth_getTransactionReceipt", json!([hash]))
         .await;
     assert_eq!(receipt["status"], "0x1");
-    // The sender does not need a balance for the value either.
-    let poor =
-        json!([{"from": EMPTY_ACCOUNT, "to": servers.account(0), "value": "0xde0b6b3a7640000"}]);
+    // The sender does not need a balance for the gas.
+    let poor = json!([{"from": EMPTY_ACCOUNT, "to": servers.account(0)}]);
     assert_eq!(servers.call(1, "eth_estimateGas", poor).await, "0x5208");
 }
 

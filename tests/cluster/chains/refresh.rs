@@ -255,12 +255,17 @@ async fn a_nonce_that_both_sides_have_raised_is_the_higher_one() {
     let mut network = Running::start(dir.path(), 1, &[]).await;
     let fork = format!("--fork-url=http://127.0.0.1:{}", network.port);
     let node = Running::start(dir.path(), 1, &[&fork]).await;
-    let (mut own, mut other) = (at_port(node.port, "/").await, at_port(network.port, "/").await);
+    let (mut own, mut other) = (
+        at_port(node.port, "/").await,
+        at_port(network.port, "/").await,
+    );
     deploy(&mut own).await;
     for _ in 0..2 {
         deploy(&mut other).await;
     }
-    let report = own.ask("anvil_reset", json!([{"forking": {}, "keepChanges": true}])).await;
+    let report = own
+        .ask("anvil_reset", json!([{"forking": {}, "keepChanges": true}]))
+        .await;
     let nonce = json!({"address": DEV[0].to_lowercase(), "field": "nonce", "slot": null, "before": "0x0", "network": "0x2", "kept": "0x2"});
     assert_eq!(report["conflicts"], json!([nonce]));
     assert_eq!(deploy(&mut own).await, deploy(&mut other).await);

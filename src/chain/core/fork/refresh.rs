@@ -235,7 +235,11 @@ impl Chain {
         let mut merged = |field, [before, kept, network]: [U256; 3]| {
             if before != kept && before != network && network != kept {
                 // With a lower nonce, the next creation would collide with one of the network.
-                let kept = if field == Field::Nonce { kept.max(network) } else { kept };
+                let kept = if field == Field::Nonce {
+                    kept.max(network)
+                } else {
+                    kept
+                };
                 conflicts.push(Conflict {
                     address,
                     field,

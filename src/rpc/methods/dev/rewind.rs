@@ -121,10 +121,17 @@ struct ResetOptions {
 impl Argument for ResetOptions {
     fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
+        // Other keys are ignored, as in Hardhat. But ignoring a misplaced or misspelled one of these would lose work.
+        let is_own = |key: &str| {
+            let key = key.to_lowercase();
+            key.starts_with("keep") || key.starts_with("dry")
+        };
+        if fields.iter().any(|(key, _)| is_own(key)) {
+            fields.only(&["forking", "keepChanges", "dryRun"])?;
+        }
         let target = |forking| {
             let fields = Fields::parse(forking)?;
-            // Ignoring it would lose the changes that it asks to keep.
-            if fields.raw(&["keepChanges", "dryRun"]).is_some() {
+            if fields.iter().any(|(key, _)| is_own(key)) {
                 return Err(
                     "`keepChanges` and `dryRun` stand beside `forking`, not in it".to_owned(),
                 );

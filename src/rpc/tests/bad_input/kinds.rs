@@ -357,7 +357,7 @@ fn cheat(name: &str) -> Row {
         "ResetOptions" => (
             "options",
             json!({}),
-            json!([1, true, "x", [], {"forking": {"jsonRpcUrl": 1}}]),
+            json!([1, true, "x", [], {"forking": {"jsonRpcUrl": 1}}, {"keepchanges": true}, {"keepChanges": true, "dry_run": true}, {"forking": {"keep": true}}]),
         ),
         "TypedText" => (
             "typed data",
@@ -426,6 +426,11 @@ fn member(name: &str) -> Row {
             "{name?, from?, block?, ttl?}",
             json!({"ttl": 60}),
             json!([1, true, "a", [], {"name": 1}, {"from": ""}, {"block": true}, {"ttl": -1}, {"form": "a"}]),
+        ),
+        "ChainOptions" => (
+            "{name, fork?, from?, chainId?, hardfork?, blockTime?, ttl?}",
+            json!({"name": "a"}),
+            json!([1, true, "a", [], {}, {"name": 1}, {"name": "a", "fork": "base"}, {"name": "a", "chainId": 0}, {"name": "a", "blockTime": -1}, {"name": "a", "form": "b"}]),
         ),
         "MemberKey" => (
             "name or number",

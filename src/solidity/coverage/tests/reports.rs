@@ -50,7 +50,7 @@ fn sums_have_no_order_and_travel_as_json() {
     assert_eq!(first, second);
     // Members exchange this.
     let hash = made.bundle.record.sources["src/C.sol"].hash.to_string();
-    let json = json!({"sources": {hash: {"0": 2, "1": 2, "2": 1, "3": 1, "4": 0}}, "builds": ["optimized", "ir"]});
+    let json = json!({"sources": {hash: {"0": 2, "1": 2, "2": 1, "3": 1, "4": 0}}, "builds": ["optimized", "ir"], "paths": ["src/C.sol"]});
     assert_eq!(serde_json::to_value(&first).unwrap(), json);
     assert_eq!(serde_json::from_value::<Coverage>(json).unwrap(), first);
     assert!(
