@@ -151,8 +151,9 @@ const scenes = {
 
   async sync() {
     const traced = (/** @type {number} */ ms) => [
-      ...['strace', '-DD', '-f', '--seccomp-bpf', '-o', '/dev/null', '-e', 'trace=fsync,fdatasync'],
-      ...['-e', `inject=fsync,fdatasync:delay_exit=${ms * 1000}`, praline],
+      ...'strace -DD -f --seccomp-bpf -o /dev/null -e trace=fsync,fdatasync'.split(' '),
+      `--inject=fsync,fdatasync:delay_exit=${ms * 1000}`,
+      praline,
     ];
     compare('the same where a sync takes 20 ms; a fast disk', await transfers([traced(20), traced(0)], 500), 1.2);
   },

@@ -252,7 +252,7 @@ async fn a_fork_whose_network_has_pruned_its_block_moves_although_the_leader_die
 #[tokio::test]
 async fn a_nonce_that_both_sides_have_raised_is_the_higher_one() {
     let dir = tempfile::tempdir().unwrap();
-    let mut network = Running::start(dir.path(), 1, &[]).await;
+    let network = Running::start(dir.path(), 1, &[]).await;
     let fork = format!("--fork-url=http://127.0.0.1:{}", network.port);
     let node = Running::start(dir.path(), 1, &[&fork]).await;
     let (mut own, mut other) = (

@@ -432,6 +432,7 @@ fn member(name: &str) -> Row {
             json!({"name": "a"}),
             json!([1, true, "a", [], {}, {"name": 1}, {"name": "a", "fork": "base"}, {"name": "a", "chainId": 0}, {"name": "a", "blockTime": -1}, {"name": "a", "form": "b"}]),
         ),
+        "Vec<String>" => ("names", json!(["main"]), json!([1, true, "a", {}, [1]])),
         "MemberKey" => (
             "name or number",
             json!("node9"),
