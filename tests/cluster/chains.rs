@@ -262,10 +262,15 @@ async fn a_chain_is_created_copied_and_deleted_at_any_node() {
     }
     let listed = main.ask("chain_list", json!([])).await;
     assert_eq!(
-        Vec::from_iter(listed.as_array().unwrap().iter().map(|chain| (
-            chain["name"].as_str().unwrap(),
-            chain["expiresAt"].is_null()
-        ))),
+        listed
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|chain| (
+                chain["name"].as_str().unwrap(),
+                chain["expiresAt"].is_null()
+            ))
+            .collect::<Vec<_>>(),
         [("a", false), ("b", true), ("c", true)]
     );
 

@@ -168,12 +168,8 @@ impl Survey<'_> {
         let is_outdated = |file: &&File| {
             coverage.paths.contains(&file.path) && !coverage.sources.contains_key(&file.key())
         };
-        let outdated = Vec::from_iter(
-            self.files
-                .values()
-                .map(|counted| counted.file)
-                .filter(is_outdated),
-        );
+        let files = self.files.values().map(|counted| counted.file);
+        let outdated: Vec<_> = files.filter(is_outdated).collect();
         for File { path, .. } in outdated {
             let problem = format!(
                 "only an earlier compilation of `{path}` has run; deploy its contracts again"

@@ -163,22 +163,30 @@ async fn no_write_is_lost_by_kills_a_lost_disk_a_new_member_or_a_restore() {
     let ((mut cluster, _networks), (count, busy)) = (with_networks().await, sizes());
     let contracts = fill(&cluster, count).await;
     let (nodes, is_over) = (
-        Vec::from_iter(cluster.nodes.iter().map(|node| node.rpc)),
+        cluster
+            .nodes
+            .iter()
+            .map(|node| node.rpc)
+            .collect::<Vec<_>>(),
         Arc::<AtomicBool>::default(),
     );
-    let acknowledged = Vec::from_iter((0..busy).map(|_| Acknowledged::default()));
+    let acknowledged = (0..busy)
+        .map(|_| Acknowledged::default())
+        .collect::<Vec<_>>();
     let writers = contracts.iter().cloned().enumerate().zip(&acknowledged);
-    let writers = Vec::from_iter(writers.map(|(chain, slots)| {
-        tokio::spawn(write(
-            nodes.clone(),
-            chain,
-            Arc::clone(slots),
-            Arc::clone(&is_over),
-        ))
-    }));
+    let writers = writers
+        .map(|(chain, slots)| {
+            tokio::spawn(write(
+                nodes.clone(),
+                chain,
+                Arc::clone(slots),
+                Arc::clone(&is_over),
+            ))
+        })
+        .collect::<Vec<_>>();
     let progress = async || {
         let counts = || acknowledged.iter().map(|slots| slots.lock().unwrap().len());
-        let before = Vec::from_iter(counts());
+        let before = counts().collect::<Vec<_>>();
         assert!(
             eventually(async || counts().zip(&before).all(|(now, before)| now >= before + 3)).await
         );
@@ -300,7 +308,7 @@ async fn sleeping_chains_hold_no_thread_no_file_and_little_memory() {
     for node in &cluster.nodes {
         node.ask("evm_mine", json!([])).await;
     }
-    let before = Vec::from_iter(cluster.nodes.iter_mut().map(usage));
+    let before = cluster.nodes.iter_mut().map(usage).collect::<Vec<_>>();
     fill(&cluster, count).await;
     until_asleep(&cluster).await;
     for (node, [threads, descriptors, kib]) in cluster.nodes.iter_mut().zip(before) {

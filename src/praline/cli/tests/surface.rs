@@ -57,7 +57,7 @@ pub(super) fn config_keys() -> BTreeSet<String> {
                 let name = format!("chains.NAME.{key}");
                 match keys_below(&format!("[{name}]")) {
                     Some(inner) => {
-                        names.extend(inner.iter().map(|inner| format!("{name}.{inner}")))
+                        names.extend(inner.iter().map(|inner| format!("{name}.{inner}")));
                     }
                     None => names.extend([name]),
                 }
