@@ -17,7 +17,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     let module = Path::new(dir).join(format!("{name}_bg.wasm"));
     let bytes = fs::read(&module)?;
     let options = BrotliEncoderParams {
-        quality: 10,
+        quality: 11,
         lgwin: 24,
         size_hint: bytes.len(),
         ..BrotliEncoderParams::default()
