@@ -166,7 +166,10 @@ impl Survey<'_> {
     /// Names the files of which only another text has run.
     fn earlier_versions(&mut self, coverage: &Coverage) {
         let is_outdated = |file: &&File| {
-            coverage.paths.contains(&file.path) && !coverage.sources.contains_key(&file.key())
+            let mut unmeasured = coverage.unmeasured.values().flat_map(BTreeMap::values);
+            coverage.paths.contains(&file.path)
+                && !coverage.sources.contains_key(&file.key())
+                && !unmeasured.any(|hashes| hashes.contains(&file.hash))
         };
         let files = self.files.values().map(|counted| counted.file);
         let outdated: Vec<_> = files.filter(is_outdated).collect();

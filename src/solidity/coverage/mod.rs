@@ -65,7 +65,7 @@ pub struct Coverage {
     /// By the [key](File::key) of the source.
     sources: BTreeMap<B256, Counts>,
     builds: BTreeSet<Build>,
-    /// The paths of those sources.
+    /// The paths of the sources that have run, with or without counts.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     paths: BTreeSet<String>,
     /// The hashes of the sources that contracts may have run unnoticed, by the reason and the contract's name.
@@ -248,7 +248,9 @@ impl Coverage {
             contract,
             derived.edited.iter().filter_map(|(_, hash)| *hash),
         );
+        self.paths.extend(derived.edited.iter().map(|(path, _)| path.clone()));
         let Some((program, marks)) = marked(contract, is_creation) else {
+            self.paths.extend(contract.source.as_deref().map(usual));
             return self.note(
                 GapKind::UnfitMap,
                 contract,
