@@ -248,7 +248,8 @@ impl Coverage {
             contract,
             derived.edited.iter().filter_map(|(_, hash)| *hash),
         );
-        self.paths.extend(derived.edited.iter().map(|(path, _)| path.clone()));
+        self.paths
+            .extend(derived.edited.iter().map(|(path, _)| path.clone()));
         let Some((program, marks)) = marked(contract, is_creation) else {
             self.paths.extend(contract.source.as_deref().map(usual));
             return self.note(
