@@ -139,6 +139,8 @@ class EveryNode(unittest.TestCase):
     def test_subscription(self):
         async def listen(node, url):
             async with AsyncWeb3(WebSocketProvider(url.replace("http", "ws", 1))) as w3:
+                # After a read, this node has applied the earlier blocks, and no longer announces them.
+                await w3.eth.get_block_number()
                 subscription = await w3.eth.subscribe("newHeads")
                 other = NODES[(node + 1) % len(NODES)]
                 receipt = mined(other, other.eth.send_transaction({"from": SENDER.address, "to": TO, "value": 1}))

@@ -359,6 +359,8 @@ describe('ethers: subscriptions over WebSocket', () => {
         const sender = walletOn((node + 1) % urls.length);
         const counter = await new ContractFactory(Counter.abi, Counter.bytecode, sender).deploy(0);
         await counter.waitForDeployment();
+        // After a read, this node has applied the deployment, and no longer announces it.
+        await socket.send('eth_blockNumber', []);
         const [block, log, pending] = [event('block'), event('log'), event('pending transaction')];
         const here = counter.connect(socket);
         await socket.on('block', block.resolve);

@@ -116,6 +116,8 @@ describe('web3: subscriptions over WebSocket', () => {
       sockets.push(socket);
       const web3 = new Web3(socket);
       const address = await deploy(next(node), Counter, [0]);
+      // After a read, this node has applied the deployment, and no longer announces it.
+      await web3.eth.getBlockNumber();
       const [block, log, pending] = [event('block'), event('log'), event('pending transaction')];
       (await web3.eth.subscribe('newBlockHeaders')).on('data', block.resolve);
       (await web3.eth.subscribe('logs', { address })).on('data', log.resolve);

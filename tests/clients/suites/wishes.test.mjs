@@ -28,6 +28,9 @@ const to = '0x0000000000000000000000000000000000071511';
 async function subscribe(url, ...params) {
   const socket = new WebSocket(url);
   await once(socket, 'open');
+  // After a read, this node has applied the earlier blocks, and no longer announces them.
+  socket.send(JSON.stringify({ jsonrpc: '2.0', id: 0, method: 'eth_blockNumber' }));
+  await once(socket, 'message');
   const heard = [];
   const waiting = [];
   const subscription = event('eth_subscribe');
