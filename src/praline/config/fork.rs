@@ -133,17 +133,19 @@ fn block<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<Str
     }
     Ok(Some(match Block::deserialize(deserializer)? {
         Block::Number(number) => number.to_string(),
-        Block::Text(text) => {
-            let is_tag = matches!(text.as_str(), "latest" | "safe" | "finalized" | "earliest");
-            if !is_tag && !text.starts_with("0x") && text.parse::<i64>().is_err() {
-                let problem = format!(
-                    "`{text}` is not a block; write a number, a hash, latest, safe or finalized"
-                );
-                return Err(serde::de::Error::custom(problem));
-            }
-            text
-        }
+        Block::Text(text) => block_of(&text).map_err(serde::de::Error::custom)?,
     }))
+}
+
+/// Checks that a text names a block. The error is a message for the user.
+pub(crate) fn block_of(text: &str) -> Result<String, String> {
+    let is_tag = matches!(text, "latest" | "safe" | "finalized" | "earliest");
+    if !is_tag && !text.starts_with("0x") && text.parse::<i64>().is_err() {
+        return Err(format!(
+            "`{text}` is not a block; write a number, a hash, latest, safe or finalized"
+        ));
+    }
+    Ok(text.to_owned())
 }
 
 /// The upstream network of a new chain.

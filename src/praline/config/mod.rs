@@ -35,6 +35,7 @@ pub use durable::sync_name;
 pub use error::{ConfigError, Place, Problem};
 pub use ether::Ether;
 pub use fork::ForkConfig;
+pub(crate) use fork::block_of;
 pub use identity::{
     SecretSource, parse_public_key, parse_secret_key, public_key_of, read_key_file, write_key_file,
 };

@@ -1,6 +1,7 @@
 //! Defines the flags of `praline chain` and `praline fork refresh`.
 
 use super::tools::OneNode;
+use crate::config::block_of;
 use clap::{Args, Subcommand};
 
 #[derive(Debug, Subcommand)]
@@ -55,8 +56,8 @@ pub(in crate::cli) struct CreateFlags {
 
 #[derive(Debug, Args)]
 pub(in crate::cli) struct RefreshFlags {
-    /// The new block: a number, a hash, safe or finalized [default: latest]
-    #[arg(long, value_name = "BLOCK")]
+    /// The new block: a number, -N for N blocks before the newest, a hash, safe or finalized [default: latest]
+    #[arg(long, value_name = "BLOCK", value_parser = block_of, allow_negative_numbers = true)]
     pub(in crate::cli) block: Option<String>,
     /// Show what would be kept and what would end, and change nothing
     #[arg(long)]
