@@ -21,9 +21,18 @@ const { createProvider } = construction;
 let hre;
 extendEnvironment((/** @type {any} */ environment) => (hre = environment));
 
+/** Hardhat reports any error of another class as a bug. */
+function options() {
+  try {
+    return readPluginOptions(hre.userConfig.praline);
+  } catch (/** @type {any} */ error) {
+    throw new (hardhat('plugins').HardhatPluginError)('praline-node', error.message, error);
+  }
+}
+
 const project = () => ({
   root: hre.config.paths.root,
-  ...readPluginOptions(hre.userConfig.praline),
+  ...options(),
   failure: { name: 'Error', code: undefined },
   decodeLogs: async (/** @type {Buffer[]} */ inputs) =>
     hardhat('internal/hardhat-network/stack-traces/consoleLogger').ConsoleLogger.getDecodedLogs(inputs),

@@ -114,6 +114,7 @@ for (const version of [2, 3]) {
         const { code, output } = await project.run(specs('pay'), { settings: { praline: { flags: [flag] } } });
         assert.notEqual(code, 0);
         assert.match(output, reason);
+        if (version === 2) assert.doesNotMatch(output, /unexpected error/);
       }
     });
 
