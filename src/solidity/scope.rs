@@ -1,5 +1,6 @@
 //! Defines which sources a report has.
 
+use crate::{Project, artifacts::usual, printable};
 use glob::{MatchOptions, Pattern};
 
 pub(crate) const DEPENDENCIES: &str = "dependencies";
@@ -30,7 +31,8 @@ pub fn check_included(words: &[String]) -> Result<(), String> {
 #[derive(Clone, Debug, Default)]
 pub struct Scope {
     include: Vec<String>,
-    exclude: Vec<Pattern>,
+    /// Each glob as it was given, and its meaning.
+    exclude: Vec<(String, Pattern)>,
 }
 
 impl Scope {
@@ -69,10 +71,30 @@ impl Scope {
             } else {
                 format!("**/{path}")
             };
-            self.exclude
-                .push(Pattern::new(&path).map_err(|error| refuse(error.msg))?);
+            let pattern = Pattern::new(&path).map_err(|error| refuse(error.msg))?;
+            self.exclude.push((glob.clone(), pattern));
         }
         Ok(self)
+    }
+
+    /// Returns a warning for each glob that matches no source of a project.
+    pub fn warnings(&self, project: &Project) -> Vec<String> {
+        let is_idle = |(_, pattern): &&(String, Pattern)| {
+            let own = project
+                .present()
+                .filter_map(|contract| contract.source.as_deref());
+            // These are read only if no contract's own source matches.
+            let imported = project
+                .present()
+                .flat_map(|contract| contract.derived().paths());
+            !(own.map(usual).chain(imported)).any(|path| matches(pattern, &path))
+        };
+        let warning = |(glob, _): &(String, Pattern)| {
+            printable(&format!(
+                "`--exclude {glob}` matches no source; paths begin at the project's root"
+            ))
+        };
+        self.exclude.iter().filter(is_idle).map(warning).collect()
     }
 
     /// Returns whether a source is in a report of coverage, by its path from the project's root.
@@ -82,20 +104,22 @@ impl Scope {
     }
 
     pub(crate) fn excludes(&self, path: &str) -> bool {
-        let options = MatchOptions {
-            require_literal_separator: true,
-            ..MatchOptions::new()
-        };
-        let mut places = path
-            .match_indices('/')
-            .map(|(at, _)| &path[..at])
-            .chain([path]);
-        places.any(|place| {
-            self.exclude
-                .iter()
-                .any(|glob| glob.matches_with(place, options))
-        })
+        self.exclude
+            .iter()
+            .any(|(_, pattern)| matches(pattern, path))
     }
+}
+
+/// Returns whether a glob matches a path, or a directory above it.
+fn matches(pattern: &Pattern, path: &str) -> bool {
+    let options = MatchOptions {
+        require_literal_separator: true,
+        ..MatchOptions::new()
+    };
+    let directories = path.match_indices('/').map(|(at, _)| &path[..at]);
+    directories
+        .chain([path])
+        .any(|place| pattern.matches_with(place, options))
 }
 
 /// Returns the word that includes a path, unless it is the project's own.

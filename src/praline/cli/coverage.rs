@@ -11,7 +11,7 @@ use crate::{
     node::{NodeError, reports},
     telemetry::Printer,
 };
-use praline_solidity::{CoverageReport, FileCoverage, Gap};
+use praline_solidity::{CoverageReport, FileCoverage, Gap, GapKind};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::{fmt, slice};
@@ -29,6 +29,8 @@ pub(super) enum CoverageError {
         "the node knows no sources of a project; start it in a compiled project, or run `praline publish`"
     )]
     NoSources,
+    #[error("no source of the project can be measured, for the reasons above")]
+    OnlyGaps,
     #[error("no source is left to report; `--exclude` may match too much")]
     AllExcluded,
     #[error("the coverage of lines is {lines}, below the minimum of {min} %")]
@@ -137,10 +139,11 @@ async fn show(flags: &CoverageFlags, printer: &Printer) -> Result<(), CoverageEr
             .gaps
             .iter()
             .for_each(|gap| printer.warning(&gap.message));
-        return Err(if flags.exclude.is_empty() {
-            CoverageError::NoSources
-        } else {
-            CoverageError::AllExcluded
+        let has_project = (report.gaps.iter()).any(|gap| gap.kind != GapKind::UnknownCode);
+        return Err(match (flags.exclude.is_empty(), has_project) {
+            (true, false) => CoverageError::NoSources,
+            (true, true) => CoverageError::OnlyGaps,
+            (false, _) => CoverageError::AllExcluded,
         });
     }
     if let Some(path) = &flags.lcov {

@@ -345,7 +345,9 @@ fn content(root: &Arc<Artifacts>, path: &str) -> Content {
         }
         Err(_) => return Content::Other,
     };
-    let (names, code) = (file.names(path), Templates::new(file.codes()));
+    let (name, source) = file.names(path);
+    let names = (name, source.or_else(|| root.linked_source(path)));
+    let code = Templates::new(file.codes());
     if file.is_test_or_script(names.1.as_deref()) {
         return Content::Other;
     }

@@ -66,8 +66,10 @@ impl Artifacts {
         let file = parse(path, &self.text(path)?)?;
         let mut bundle = file.bundle(path);
         let has_sources = self.complete(path, &file, &mut bundle).unwrap_or(false);
-        bundle.is_complete = has_sources && bundle.record.deployed_source_map.is_some();
-        self.locate(&mut bundle.record);
+        let record = &mut bundle.record;
+        bundle.is_complete = has_sources && record.deployed_source_map.is_some();
+        record.source = record.source.take().or_else(|| self.linked_source(path));
+        self.locate(record);
         Ok(bundle)
     }
 
@@ -117,6 +119,11 @@ impl Artifacts {
         }
         let sources = &bundle.record.sources;
         sources.len() == metadata.sources.len() && sources.values().all(|file| file.id.is_some())
+    }
+
+    /// Returns the source that Foundry's cache names for an artifact. One of Vyper does not name it itself.
+    pub(super) fn linked_source(&self, path: &str) -> Option<String> {
+        Some(self.cache()?.links.get(path)?.0.clone())
     }
 
     /// Returns the build that Foundry's cache names for an artifact. With compiler profiles, the artifact's own `id` is wrong.

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { AbiCoder, getCreateAddress } from 'ethers';
 import { freePorts, isWindows, praline, root, skipped } from '../../clients/lib/serve.mjs';
 import { clientOf } from '../node.mjs';
-import { FORGE, OWNER, build, measuring, run, withForge, withHardhat } from './projects.mjs';
+import { FORGE, OWNER, VYPER, build, measuring, run, vyper, withForge, withHardhat } from './projects.mjs';
 
 const box = (name, step = 1) => `contract ${name} {
   uint256 public total;
@@ -152,6 +152,43 @@ test('a report says that only an earlier compilation of a file has run', FORGE, 
   await node.send(await node.deploy('out/A.sol/A.json'), 'add(uint256)', 1);
   assert.deepEqual([await node.gaps(), await node.hits('src/A.sol')], [[], ADDED]);
   await assert.rejects(node.command('coverage', '--exclude', 'src'), { stderr: /`--exclude` may match too much/ });
+});
+
+test('a glob that matches no source gets a warning', FORGE, async (t) => {
+  const cwd = await withForge(t, { 'src/A.sol': `import "./free.sol"; ${box('A')}`, 'src/free.sol': 'function one() pure returns (uint8) { return 1; }' });
+  const node = await measuring(t, cwd);
+  await node.deploy('out/A.sol/A.json');
+  for (const report of ['coverage', 'gas']) {
+    const { stderr } = await node.command(report, '--exclude', 'free.sol', '--exclude', 'app/src');
+    assert.deepEqual(stderr.match(/`.*` matches no source/g), ['`--exclude app/src` matches no source']);
+  }
+});
+
+test('Vyper has names and gas, also with immutables, and coverage says that it lacks it', VYPER, async (t) => {
+  const limit = (least) => `#pragma version ^0.4.0
+LEAST: immutable(uint256)
+total: public(uint256)
+@deploy
+def __init__():
+    LEAST = ${least}
+@external
+def add(amount: uint256):
+    assert amount > LEAST, "small"
+    self.total += amount + ${least}`;
+  const cwd = await withForge(t, { 'foundry.toml': `[vyper]\npath = '${vyper}'`, 'src/Limit.vy': limit(1), 'test/Secret.vy': limit(2) });
+  const node = await measuring(t, cwd);
+  const address = await node.deploy('out/Limit.vy/Limit.json');
+  await node.send(address, 'add(uint256)', 5);
+  assert.deepEqual((await node.rows()).filter((row) => row.includes('.add')), ['src/Limit.vy Limit.add(uint256) 1']);
+  assert.match(await node.trace(address, 'add(uint256)', 0), /small[^]*Limit/);
+  assert.deepEqual((await node.call('cluster_artifacts')).map(({ path }) => path), ['Limit.vy/Limit.json']);
+  await assert.rejects(node.command('coverage'), { stderr: /Vyper is not measured: Limit\n.*no source of the project can be measured/ });
+
+  writeFileSync(join(cwd, 'src/A.sol'), box('A'));
+  await build(cwd);
+  assert.match((await node.command('coverage')).stdout, /Incomplete: Vyper is not measured: Limit\./);
+  assert.doesNotMatch((await node.command('coverage', '--exclude', '*.vy')).stdout, /Vyper/);
+  assert.deepEqual(await node.call('debug_gasReport', { exclude: ['*.vy'] }), []);
 });
 
 test('assembly and an empty catch have their statements and branches', FORGE, async (t) => {

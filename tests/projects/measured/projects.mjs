@@ -16,6 +16,10 @@ export const run = (command, args, cwd, env = {}) => promisify(execFile)(command
 /** The options of a test that needs forge. */
 export const FORGE = { skip: !existsSync(forge) && 'npm has forge only for Linux on x64' };
 
+/** The compiler in the environment of Python's clients, and the options of a test that needs it. */
+export const vyper = join(dirname(process.env.PRALINE_PYTHON ?? '/usr/bin/python3'), 'vyper');
+export const VYPER = { skip: FORGE.skip || (!existsSync(vyper) && 'the step `pip` installs Vyper') };
+
 function write(project, files) {
   for (const [path, text] of Object.entries(files)) {
     mkdirSync(dirname(join(project, path)), { recursive: true });

@@ -119,7 +119,7 @@ fn json(call: &Call, value: &impl Serialize) -> RpcResult {
 /// Logs the warnings of a response that has no place for them.
 fn log(warnings: Vec<String>, gaps: Vec<Gap>) {
     for warning in with_gaps(warnings, gaps) {
-        tracing::warn!("a report is incomplete: {warning}");
+        tracing::warn!("about a report: {warning}");
     }
 }
 
@@ -147,7 +147,7 @@ async fn coverage_of(
         }
         Ok(Some(CoverageResponse {
             report,
-            warnings: sum.warnings,
+            warnings: [sum.warnings, scope.warnings(&project)].concat(),
             text,
         }))
     })
@@ -159,11 +159,12 @@ async fn gas_of(call: &Call, options: Option<GasOptions>) -> Result<Option<GasRe
     let sum = sum::<GasUsage>(call, reset, [None, exclude]).await?;
     let contracts = Arc::clone(&call.node.contracts);
     let respond = move |(sum, scope): (Sum<GasUsage>, Scope)| {
-        let (rows, gaps) = sum.rows(&contracts.project(), &scope);
+        let project = contracts.project();
+        let (rows, gaps) = sum.rows(&project, &scope);
         GasResponse {
             rows,
             gaps,
-            warnings: sum.warnings,
+            warnings: [sum.warnings, scope.warnings(&project)].concat(),
         }
     };
     call.run(move || Ok(sum.map(respond))).await
