@@ -82,8 +82,8 @@ perform() {
             stacks/remembered.test.mjs stacks/sourcify.test.mjs coverage/accuracy.test.mjs guides/test.mjs
         ;;
     accuracy)
-        PRALINE_COVERAGE_SETS=tokens,governance,uniswap,accounts,solady,morpho PRALINE_COVERAGE_BUILDS=plain,optimizer,viaIR \
-            PRALINE_COVERAGE_ROUNDS=4 node tests/projects/alone.mjs coverage/accuracy.test.mjs
+        PRALINE_COVERAGE_SETS=tokens,governance,uniswap,accounts,solady,morpho,drawn-1,drawn-2,drawn-7,drawn-26 \
+            PRALINE_COVERAGE_BUILDS=plain,optimizer,viaIR PRALINE_COVERAGE_ROUNDS=4 node tests/projects/alone.mjs coverage/accuracy.test.mjs
         ;;
     measured) node tests/projects/alone.mjs measured/test.mjs measured/builds.test.mjs ;;
     plugin | like) node tests/projects/alone.mjs "$1/test.mjs" ;;

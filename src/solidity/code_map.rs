@@ -31,7 +31,7 @@ const PUSH32: u8 = 0x7f;
 #[derive(Debug)]
 pub(crate) struct CodeMap<'a> {
     instructions: Vec<Instruction<'a>>,
-    pub(crate) sources: &'a BTreeMap<u32, Arc<Source>>,
+    sources: &'a BTreeMap<u32, Arc<Source>>,
     /// Whether solc's IR pipeline made the code. It alone maps its helpers to a whole contract, which otherwise has
     /// only the dispatcher: no jump into a function, no signed comparison, and no shift to the left.
     pub(crate) is_from_ir: bool,
@@ -74,6 +74,13 @@ impl Span<'_> {
 
     pub(crate) fn text(&self) -> &str {
         self.source.text.get(self.bytes.clone()).unwrap_or_default()
+    }
+
+    /// Returns whether the end of a statement lies between two spans.
+    fn is_apart_from(&self, other: &Self) -> bool {
+        let between = self.bytes.end.min(other.bytes.end)..self.bytes.start.max(other.bytes.start);
+        !other.is_in(self.function)
+            || (self.source.text.get(between)).is_some_and(|text| text.contains([';', '}']))
     }
 
     fn overlaps(&self, other: &Self) -> bool {
@@ -222,32 +229,44 @@ impl<'a> CodeMap<'a> {
     }
 
     /// Returns the spans of the active functions at the end of a path, the outermost first. `entry` is the name of
-    /// the called function, if it is known.
+    /// the called function, and `called` that function, if they are known. The flag tells that the path has left the
+    /// last statement in merged code, so that any later one may be running.
     pub(crate) fn stack(
         &self,
         path: impl Iterator<Item = RangeInclusive<u32>>,
         entry: Option<&str>,
-    ) -> Vec<Span<'a>> {
+        called: Option<&Span<'a>>,
+    ) -> (Vec<Span<'a>>, bool) {
         let mut stack = Vec::new();
         // For each number, the span of its last push, and whether that was in a merged block.
         let mut pushes: HashMap<u32, (Option<&Span<'a>>, bool)> = HashMap::new();
-        let mut has_returned = false;
+        let (mut has_returned, mut is_lost) = (false, false);
         for pcs in path {
             let instructions = self.instructions(&pcs);
             let target = instructions.first().and_then(|first| first.span.as_ref());
             let is_merged = match (pushes.get(pcs.start()), target) {
                 (Some((_, true)), _) => true,
-                (Some((Some(from), _)), Some(to)) => !to.is_whole() && !from.overlaps(to),
+                (Some((from, _)), Some(to)) => {
+                    !to.is_whole() && from.is_none_or(|from| !from.overlaps(to))
+                }
                 _ => false,
             };
+            let mut twin = None;
             for instruction in instructions {
                 let span = instruction.span.as_ref();
                 if let Some(number) = instruction.pushed {
                     pushes.insert(number, (span, is_merged));
                 }
-                if let Some(span) = span.filter(|_| !is_merged) {
+                let Some(span) = span else { continue };
+                if is_merged {
+                    is_lost |= twin.get_or_insert(span).is_apart_from(span);
+                } else {
+                    is_lost = false;
                     if stack.is_empty() {
-                        stack.extend(self.unmapped_entry(entry, span));
+                        // An inlined namesake may have the first instruction.
+                        let called =
+                            called.filter(|called| called.function.name == span.function.name);
+                        stack.extend(called.cloned().or_else(|| self.unmapped_entry(entry, span)));
                     }
                     visit(&mut stack, span, entry);
                     has_returned = instruction.is_return
@@ -260,7 +279,7 @@ impl<'a> CodeMap<'a> {
             caller.widen();
             stack.pop();
         }
-        stack
+        (stack, is_lost)
     }
 
     /// Returns the fallback or receive function whose modifier has this span. No instruction of the dispatcher belongs

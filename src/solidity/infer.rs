@@ -8,7 +8,7 @@ use crate::{
     artifacts::{Compiled, Project},
     cause::OUT_OF_GAS,
     code_map::{CodeMap, Span},
-    coverage::stack_at_revert,
+    coverage::{called_function, stack_at_revert},
     outline::{Owner, Source},
     suspects::Review,
     syntax::{CONSTRUCTOR, FALLBACK},
@@ -75,6 +75,8 @@ struct Run<'a> {
     contract: Option<&'a Compiled>,
     /// The called item of the ABI.
     entry: Option<&'a Item>,
+    /// Its function, in code of the IR pipeline, where it may have no instruction.
+    function: Option<Span<'a>>,
     map: CodeMap<'a>,
 }
 
@@ -90,11 +92,16 @@ impl<'a> Run<'a> {
             Some(_) => contract.abi.called(&frame.input),
             None => contract.abi.constructor(),
         });
+        let map = CodeMap::new(&frame.code, map, sources);
+        let function = contract
+            .filter(|_| map.is_from_ir && !is_creation)
+            .and_then(|contract| called_function(contract, &frame.input));
         Self {
             frame,
             contract,
             entry,
-            map: CodeMap::new(&frame.code, map, sources),
+            function,
+            map,
         }
     }
 
@@ -104,28 +111,40 @@ impl<'a> Run<'a> {
     }
 
     fn stack(&self, end: Position) -> Vec<Span<'a>> {
+        self.followed(end).0
+    }
+
+    fn followed(&self, end: Position) -> (Vec<Span<'a>>, bool) {
         // Without an entry only the dispatcher runs, whose constants may have the spans of any function.
         if self.frame.is_mocked || (self.entry_name().is_none() && !self.is_library()) {
-            return Vec::new();
+            return (Vec::new(), false);
         }
-        self.map.stack(self.frame.path(end), self.entry_name())
+        self.map.stack(
+            self.frame.path(end),
+            self.entry_name(),
+            self.function.as_ref(),
+        )
     }
 
     /// Returns the stack at a position without guessed lines. `cause`: the frame's own failure there.
     fn shown_stack(&self, end: Position, cause: Option<&Cause>) -> Vec<Span<'a>> {
-        let mut stack = self.stack(end);
-        if self.map.is_from_ir {
-            if stack.is_empty() && cause.is_none_or(|cause| !is_of_dispatcher(cause)) {
-                stack.extend(self.entry_function());
-            }
-            Review(self.map.sources).correct(&mut stack, cause, self.map.span(end.pc));
+        let (mut stack, is_lost) = self.followed(end);
+        let is_from_ir = self.map.is_from_ir;
+        if is_from_ir && stack.is_empty() && cause.is_none_or(|cause| !is_of_dispatcher(cause)) {
+            stack.extend(self.entry_function());
+        }
+        if let Some(contract) = self.contract.filter(|_| is_from_ir || is_lost) {
+            let sources = contract.derived().sources().map(|source| &**source);
+            let own = self.map.span(end.pc).filter(|_| is_from_ir);
+            Review(sources.collect()).correct(&mut stack, cause, own);
         }
         stack
     }
 
-    /// Returns the called function, if no other in the sources has its name.
+    /// Returns the called function, unless another one of its name may be meant.
     fn entry_function(&self) -> Option<Span<'a>> {
-        only(self.map.functions(self.entry?.name()))
+        let by_name = || only(self.map.functions(self.entry?.name()));
+        self.function.clone().or_else(by_name)
     }
 
     /// Returns the stack at the frame's own failure.
@@ -280,7 +299,10 @@ impl<'a> Run<'a> {
             }
         }
         let (_, inner) = self.frame.last_call.as_ref()?;
-        let is_decoding = inner.end == End::Success && self.is_at_last_call(statement);
+        // The IR pipeline gives `abi.decode` no span, so it seems to belong to the call before it.
+        let is_certain = !(self.map.is_from_ir && statement.function.mentions.contains("decode"));
+        let is_decoding =
+            inner.end == End::Success && is_certain && self.is_at_last_call(statement);
         is_decoding.then_some(Cause::InvalidReturnData {
             address: inner.address?,
             has_code: !inner.code.is_empty(),

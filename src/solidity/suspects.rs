@@ -1,4 +1,4 @@
-//! Finds the lines of a stack in code from solc's IR pipeline (`viaIR`).
+//! Finds the lines of a stack in code from solc's IR pipeline (`viaIR`), and in statements that the optimizer has merged.
 //!
 //! That pipeline maps its checks and most calls to the whole contract, so the last span before a failure often belongs
 //! to another statement. The source decides instead: a *suspect* is a token that can have the observed effect. A frame
@@ -9,7 +9,7 @@ use crate::{
     code_map::Span,
     outline::{Function, Source},
 };
-use std::{collections::BTreeMap, ptr, sync::Arc};
+use std::{ops::Range, ptr};
 
 /// What a function did when the run failed.
 #[derive(Clone, Copy)]
@@ -28,7 +28,7 @@ impl<'a> Effect<'a> {
         Some(match cause {
             Cause::Reason(reason) => Self::Reason(reason),
             Cause::CustomError { name, .. } => Self::Named(name),
-            Cause::NoReason => Self::Check(&["require", "revert"]),
+            Cause::NoReason => Self::Check(&["require", "revert", "decode"]),
             Cause::Panic(code) => Self::Check(match u8::try_from(*code).ok()? {
                 0x01 => &["assert"],
                 0x11 => &["+", "-", "*", "/"],
@@ -68,8 +68,8 @@ impl<'a> Effect<'a> {
     }
 }
 
-/// Corrects the spans of stacks by the sources of their code.
-pub(crate) struct Review<'a>(pub(crate) &'a BTreeMap<u32, Arc<Source>>);
+/// Corrects the spans of stacks by the sources of their code, also those that have no instruction.
+pub(crate) struct Review<'a>(pub(crate) Vec<&'a Source>);
 
 impl<'a> Review<'a> {
     /// Corrects a stack, the outermost span first. `cause`: the frame's own failure. `own`: the span of the instruction
@@ -81,7 +81,7 @@ impl<'a> Review<'a> {
         own: Option<&Span<'a>>,
     ) {
         if let Some(effect) = cause.and_then(Effect::of) {
-            self.place_failure(stack, effect, own);
+            self.place_failure(stack, effect);
         } else {
             // Only the span of a call is its own: constants and blocks stand for any statement. Any function but the first
             // may have returned.
@@ -104,23 +104,31 @@ impl<'a> Review<'a> {
         }
     }
 
-    /// Removes the functions that may have returned before the failure, and places it in the last one.
-    fn place_failure(&self, stack: &mut Vec<Span<'a>>, effect: Effect<'_>, own: Option<&Span<'a>>) {
-        while let [.., caller, top] = &stack[..]
-            && own.is_none_or(|own| !own.is_in(top.function))
-        {
-            let calls = calls(caller, top.function);
-            let is_only_suspect = !self.suspects(top, effect).is_empty()
-                && (self.suspects(caller, effect).iter()).all(|suspect| calls.contains(suspect));
-            if is_only_suspect {
-                break;
-            }
-            stack.pop();
-        }
+    /// Removes the functions that may have returned before the failure, and places it in the last one. The span of the
+    /// last instruction tells nothing, because failures share their code.
+    fn place_failure(&self, stack: &mut Vec<Span<'a>>, effect: Effect<'_>) {
+        let pairs = stack.windows(2);
+        let running = pairs.take_while(|pair| self.fails_in(&pair[0], &pair[1], effect));
+        stack.truncate(running.count() + 1);
         if let Some(top) = stack.last_mut() {
             let suspects = self.suspects(top, effect);
             place(top, &suspects);
         }
+    }
+
+    /// Returns whether a function that has made a call can fail only inside of it.
+    fn fails_in(&self, caller: &Span<'_>, callee: &Span<'_>, effect: Effect<'_>) -> bool {
+        let calls = calls(caller, callee.function);
+        let is_rival = |(source, other): (&'a Source, &'a Function)| {
+            other.name == callee.function.name
+                && !(callee.is_in(other) || caller.is_in(other))
+                && self.reaches(source, other, effect)
+        };
+        let passed = passed(caller, calls[0]);
+        let is_excluded = |suspect: &usize| calls.contains(suspect) || passed.contains(suspect);
+        !self.suspects(callee, effect).is_empty()
+            && self.suspects(caller, effect).iter().all(is_excluded)
+            && !self.callees(caller.function).any(is_rival)
     }
 
     /// Returns a function's own suspects, and its calls of functions that have some: these may be inlined without spans.
@@ -153,9 +161,9 @@ impl<'a> Review<'a> {
     }
 
     fn callees(&self, caller: &Function) -> impl Iterator<Item = (&'a Source, &'a Function)> {
-        let functions = self.0.values().flat_map(|source| {
+        let functions = self.0.iter().flat_map(|&source| {
             let functions = source.functions.iter();
-            functions.map(move |function| (&**source, function))
+            functions.map(move |function| (source, function))
         });
         functions.filter(move |(_, function)| caller.mentions.contains(&function.name))
     }
@@ -168,6 +176,20 @@ fn calls(caller: &Span<'_>, callee: &Function) -> Vec<usize> {
         return vec![caller.function.range.start];
     }
     calls
+}
+
+/// Returns the statements of a function that cannot run after the one at an offset. Its header is none of them, because a
+/// modifier goes on after the body.
+fn passed(function: &Span<'_>, at: usize) -> Range<usize> {
+    let (start, tokens) = (
+        function.function.range.start + 1,
+        function.source.body_tokens(function.function),
+    );
+    let before = tokens
+        .iter()
+        .take_while(|(offset, token)| *offset < at && !matches!(*token, "for" | "while" | "do"));
+    let last_end = before.filter(|(_, token)| *token == ";").last();
+    start..last_end.map_or(start, |(offset, _)| *offset)
 }
 
 /// Moves a span to the line of the suspects, or widens it to its function unless that is one line.

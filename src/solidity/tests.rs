@@ -59,7 +59,7 @@ fn the_span_of_a_merged_block_is_skipped() {
     let code = [0x60, 4, 0x56, 0xfe, 0x5b, 0xfd];
     let map = format!("{};;;{};", at("second"), at("first"));
     let map = CodeMap::new(&code, &map, &sources);
-    let stack = map.stack([0..=2, 4..=5].into_iter(), Some("f"));
+    let (stack, _) = map.stack([0..=2, 4..=5].into_iter(), Some("f"), None);
     assert_eq!(stack.iter().map(Span::text).collect::<Vec<_>>(), ["second"]);
 }
 

@@ -27,7 +27,10 @@ mod walk;
 pub use report::{
     BranchCoverage, CoverageReport, FileCoverage, FunctionCoverage, LineCoverage, StatementCoverage,
 };
-pub(crate) use {failure::stack_at_revert, flow::Flow};
+pub(crate) use {
+    failure::{called_function, stack_at_revert},
+    flow::Flow,
+};
 
 use crate::{
     Bundle, Compiled, GapKind, INCLUDED, Project, Scope, Value,
@@ -176,6 +179,16 @@ impl Derived {
     /// Returns the path of the contract's source from the project's root.
     pub(crate) fn path(&self) -> Option<&str> {
         Some(&self.files[self.own?].path)
+    }
+
+    /// Returns the paths of all its sources from the project's root, also of the edited ones.
+    pub(crate) fn paths(&self) -> impl Iterator<Item = String> {
+        let edited = self.edited.iter().map(|(path, _)| path);
+        self.files
+            .iter()
+            .map(|file| &file.path)
+            .chain(edited)
+            .cloned()
     }
 
     pub(crate) fn sources(&self) -> impl Iterator<Item = &Arc<Source>> {

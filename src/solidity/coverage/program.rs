@@ -6,7 +6,7 @@ use super::{
     names::Names,
 };
 use crate::{Compiled, abi::Item};
-use std::collections::{HashMap, VecDeque};
+use std::collections::{HashMap, HashSet, VecDeque};
 
 /// The limit on the calls between a statement and a function whose instructions show that it ran.
 pub(super) const DISTANCE_MAX: u8 = 4;
@@ -25,6 +25,13 @@ pub(super) struct Step {
     pub(super) clauses: Vec<usize>,
     /// Whether the revert data shows it.
     pub(super) has_reason: bool,
+}
+
+impl Step {
+    /// Returns the units that it may call.
+    pub(super) fn callees(&self) -> impl Iterator<Item = usize> {
+        self.calls.iter().flat_map(|target| &target.units).copied()
+    }
 }
 
 /// The units that a call may run.
@@ -229,6 +236,17 @@ impl Program {
     /// Returns the units that lead to a unit, itself too, with the number of calls in between.
     pub(super) fn callers(&self, unit: usize) -> Option<&HashMap<usize, u8>> {
         self.distances.get(&unit)
+    }
+
+    /// Returns some units, and all to which they lead.
+    pub(super) fn reached(&self, mut pending: Vec<usize>) -> HashSet<usize> {
+        let mut reached = HashSet::new();
+        while let Some(unit) = pending.pop() {
+            if reached.insert(unit) {
+                pending.extend(self.steps_of(unit).flat_map(|(_, step)| step.callees()));
+            }
+        }
+        reached
     }
 
     /// Returns the unit with which a frame begins.

@@ -25,12 +25,25 @@ const TEXT: &str = r#"contract C {
             if (i == a) revert Bad(i);
         }
     }
+    function early(uint a) external {
+        uint x = a * 2;
+        relay(x);
+    }
+    function late(uint a) external {
+        relay(a);
+        s -= a;
+    }
+    function relay(uint a) internal {
+        raise(a);
+    }
+    function raise(uint a) internal {
+        s = a + 1;
+    }
 }"#;
 
 /// Returns the lines of a stack whose last spans were these texts, the outermost first.
 fn lines(last_spans: &[&str], cause: &Cause) -> Vec<usize> {
-    let sources = BTreeMap::from([(0, Arc::new(Source::new("C.sol", TEXT.to_owned())))]);
-    let source = &sources[&0];
+    let source = &Source::new("C.sol", TEXT.to_owned());
     let span = |text: &&str| {
         let start = TEXT.find(text).unwrap();
         let bytes = start..start + text.len();
@@ -42,7 +55,7 @@ fn lines(last_spans: &[&str], cause: &Cause) -> Vec<usize> {
         }
     };
     let mut stack = last_spans.iter().map(span).collect();
-    Review(&sources).correct(&mut stack, Some(cause), None);
+    Review(vec![source]).correct(&mut stack, Some(cause), None);
     let lines = stack.iter().map(|span| source.line(span.bytes.start));
     lines.collect()
 }
@@ -84,4 +97,11 @@ fn a_caller_is_at_its_call() {
 #[test]
 fn a_callee_that_has_returned_is_no_frame() {
     assert_eq!(lines(&["a > 1", "v > 65535"], &panic(0x01)), [16]);
+}
+
+#[test]
+fn a_function_may_have_returned_if_any_caller_can_still_fail() {
+    let overflow = |entry| lines(&[entry, "raise(a)", "a + 1"], &panic(0x11));
+    assert_eq!(overflow("relay(x)"), [25, 32, 35]);
+    assert_eq!(overflow("relay(a)"), [27]);
 }

@@ -1,7 +1,7 @@
 // Measures how exact coverage and stack traces are. The same seeded calls go to anvil with a build that has markers, and to the
 // node with each ordinary build. Each round deploys the contracts again, and is judged by itself.
 //
-// PRALINE_COVERAGE_SETS    names of sets.mjs or Solidity files, separated by commas (default: tokens,uniswap)
+// PRALINE_COVERAGE_SETS    names of sets.mjs or Solidity files, separated by commas (default: tokens,uniswap,drawn-1)
 // PRALINE_COVERAGE_BUILDS  of `plain,optimizer,viaIR` (default: the first two; the last takes half a minute to compile)
 // PRALINE_COVERAGE_SHOW    prints each mistake
 // PRALINE_COVERAGE_SEED, PRALINE_COVERAGE_ROUNDS
@@ -23,7 +23,7 @@ import { setOf } from './sets.mjs';
 /** @typedef {{call: (method: string, ...params: unknown[]) => Promise<any>}} Client */
 
 const { env } = process;
-const sets = (env.PRALINE_COVERAGE_SETS ?? 'tokens,uniswap').split(',');
+const sets = (env.PRALINE_COVERAGE_SETS ?? 'tokens,uniswap,drawn-1').split(',');
 const builds = (env.PRALINE_COVERAGE_BUILDS ?? 'plain,optimizer').split(',');
 const [seed, rounds] = [env.PRALINE_COVERAGE_SEED ?? '1', Number(env.PRALINE_COVERAGE_ROUNDS ?? 2)];
 const CALLS = 300;
@@ -35,6 +35,7 @@ const NAMES = { plain: 'without the optimizer', optimizer: 'with the optimizer',
 const GAS = 100_000_000;
 const FLAGS = ['--hardfork', 'prague', '--disable-code-size-limit', '--gas-limit', `${GAS}`, '--timestamp', '1700000000'];
 
+const selectorOf = (/** @type {string | undefined} */ data) => (data ?? '0x').slice(0, 10);
 const requestOf = (/** @type {Call} */ { from, to, data, value }) => ({ from, to, data, value, gas: `0x${GAS.toString(16)}` });
 
 /** Sends a transaction, and returns its receipt. */
@@ -53,7 +54,7 @@ async function truthOf(/** @type {import('node:test').TestContext} */ t, /** @ty
   await anvil.call('anvil_setBlockTimestampInterval', 1);
   const truths = [];
   for (let round = 0; round < rounds; round += 1) {
-    const [counts, origins] = [new Map(), []];
+    const [counts, failures] = [new Map(), []];
     const count = (/** @type {any} */ frame) => {
       for (const id of idsOf(frame)) counts.set(id, (counts.get(id) ?? 0) + 1);
       frame.calls?.forEach(count);
@@ -63,9 +64,9 @@ async function truthOf(/** @type {import('node:test').TestContext} */ t, /** @ty
         ? await anvil.call('debug_traceCall', requestOf(call), 'latest', { tracer: 'callTracer' })
         : await anvil.call('debug_traceTransaction', (await send(anvil, call)).transactionHash, { tracer: 'callTracer' });
       count(trace);
-      origins.push(trace.error ? originsOf(trace) : null);
+      failures.push(trace.error && { selector: selectorOf(trace.output), origins: originsOf(trace) });
     }
-    truths.push({ counts, origins });
+    truths.push({ counts, failures });
   }
   return truths;
 }
@@ -81,7 +82,7 @@ for (const name of sets) {
   test(`the reports on ${name} agree with markers`, async (t) => {
     const set = setOf(name);
     const path = basename(set.file);
-    const sources = Object.fromEntries(Object.entries(sourcesOf(set.file)).map(([own, text]) => [own, set.edit(text)]));
+    const sources = Object.fromEntries(Object.entries(set.sources ?? sourcesOf(set.file)).map(([own, text]) => [own, set.edit(text)]));
     const chosen = builds.filter((build) => build in set.builds);
     if (chosen.length === 0) return t.skip('it has none of these builds');
     // The slowest build runs beside the others.
@@ -98,12 +99,13 @@ for (const name of sets) {
         await node.call('anvil_setBlockTimestampInterval', 1);
         await node.call('cluster_publish', publicationOf(output, sources));
         const [scores, frames] = [{ statements: emptyScore(), branches: emptyScore() }, { exact: 0, vague: 0, wrong: 0 }];
-        for (const [round, { counts, origins }] of truths.entries()) {
+        for (const [round, { counts, failures }] of truths.entries()) {
           for (const [index, call] of callsOf(contracts, { seed, round, count: CALLS }).entries()) {
             const failure = await failureOf(node, call);
-            assert.equal(!failure, !origins[index], `the same calls succeed with and without markers: ${call.data} ${failure?.text}`);
+            const selector = failure ? selectorOf(failure.data) : undefined;
+            assert.equal(selector, failures[index]?.selector, `a call ends alike with and without markers: ${call.data} ${failure?.text}`);
             if (!failure) continue;
-            const ran = origins[index].map((/** @type {number[]} */ ids) => ids.map((id) => markers[id]));
+            const ran = failures[index].origins.map((/** @type {number[]} */ ids) => ids.map((id) => markers[id]));
             const verdict = verdictOf(failure.frames[0], ran, markers, (failure.data ?? '0x') !== '0x');
             frames[verdict] += 1;
             const last = ran.at(-1).at(-1);

@@ -14,7 +14,7 @@ const [DEPLOYER, ...USERS] = [
 ];
 
 /** Returns a generator of whole numbers below its argument. */
-function generator(/** @type {string} */ seed) {
+export function generator(/** @type {string} */ seed) {
   let count = 0;
   return (/** @type {number} */ bound) => Number.parseInt(id(`${seed} ${count++}`).slice(2, 10), 16) % bound;
 }

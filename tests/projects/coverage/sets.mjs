@@ -1,6 +1,7 @@
 // Names the sets of contracts on which the accuracy of reports is measured, each with its compiler and builds.
 
 import { resolve } from 'node:path';
+import { drawn } from './drawn.mjs';
 
 const optimized = (/** @type {number} */ runs) => ({ optimizer: { enabled: true, runs } });
 const usual = { plain: {}, optimizer: optimized(200), viaIR: { ...optimized(200), viaIR: true } };
@@ -31,9 +32,13 @@ const SETS = {
   },
 };
 
-/** Returns a set by its name. Any other name is the path of a Solidity file, which has `solc` and its packages beside it. */
+/**
+ * Returns a set by its name. `drawn-SEED` is a drawn program. Any other name is the path of a Solidity file, which has `solc` and
+ * its packages beside it.
+ */
 export function setOf(/** @type {string} */ name) {
-  const { file, ...own } = SETS[name] ?? { file: resolve(name) };
+  const other = name.startsWith('drawn-') ? { file: 'Drawn.sol', sources: { 'Drawn.sol': drawn(name) } } : { file: resolve(name) };
+  const { file, ...own } = SETS[name] ?? other;
   const edit = (/** @type {string} */ text) => text;
   return { solc: 'solc', builds: usual, created: [], edit, ...own, file: resolve(import.meta.dirname, 'sets', file) };
 }

@@ -4,7 +4,6 @@ use super::{Outcome, Pass, Seen, Site, Walk};
 use crate::coverage::{
     flow::{DONE, Kind},
     marks::Build,
-    program::Step,
     route::{End, IMPOSSIBLE, MISSING, Route},
 };
 use std::collections::BTreeMap;
@@ -28,57 +27,44 @@ impl Walk<'_> {
     /// Returns the step that has reverted with one of some reasons, and those that have called it, each with whether no
     /// other step of its unit may be meant.
     pub(in super::super) fn stack_at(mut self, reasons: &[usize]) -> Option<Vec<(usize, bool)>> {
-        let reason = reasons.iter().find_map(|reason| self.call(*reason))?;
+        let (reason, pass) =
+            (reasons.iter()).find_map(|reason| Some((*reason, self.call(*reason)?)))?;
         let mut callers: Vec<_> = self
-            .chain(reason)
+            .chain(pass)
             .filter_map(|pass| self.passes[pass].caller)
             .collect();
-        let seen =
-            |(pass, step): (usize, usize)| self.passes[pass].seen[step - self.passes[pass].unit];
-        let (mut is_vague, program) = (false, self.program);
-        // The IR pipeline moves instructions across calls, so what has run lately does not tell statements with one reason apart.
-        if self.marks.build == Build::Ir && seen(*callers.first()?) < Seen::Yes {
-            let leads = |from: usize, to: usize| {
-                from == to
-                    || program
-                        .callers(to)
-                        .is_some_and(|callers| callers.contains_key(&from))
-            };
-            let has_reason = |step: &&Step| {
-                step.calls
-                    .iter()
-                    .any(|target| target.units.iter().any(|unit| reasons.contains(unit)))
-            };
-            let mut rivals: Vec<_> = program
-                .steps
-                .iter()
-                .filter(has_reason)
-                .map(|step| step.unit)
-                .collect();
-            rivals.retain(|unit| {
-                callers
-                    .iter()
-                    .any(|(pass, _)| leads(self.passes[*pass].unit, *unit))
+        let fork = self.fork_before(reason, &callers);
+        callers.drain(..fork.unwrap_or(0));
+        let steps = callers
+            .into_iter()
+            .enumerate()
+            .map(|(depth, (pass, step))| {
+                let pass = &self.passes[pass];
+                let is_seen = pass.seen[step - pass.unit] >= Seen::Implied;
+                (step, is_seen && (depth > 0 || fork.is_none()))
             });
-            is_vague = rivals.len() > 1;
-            let is_common = |(pass, _): &(usize, usize)| {
-                rivals
-                    .iter()
-                    .all(|unit| leads(self.passes[*pass].unit, *unit))
-            };
-            callers.drain(..callers.iter().position(is_common)?);
+        Some(steps.collect())
+    }
+
+    /// Returns the outermost of some calls whose unit has another way to a reason, if several statements have that reason.
+    /// The IR pipeline merges their code and moves instructions across calls, so what has run lately does not tell them apart.
+    fn fork_before(&self, reason: usize, callers: &[(usize, usize)]) -> Option<usize> {
+        if self.marks.build != Build::Ir {
+            return None;
         }
-        let steps = callers.into_iter().enumerate();
-        Some(
-            steps
-                .map(|(depth, site)| {
-                    (
-                        site.1,
-                        seen(site) >= Seen::Implied && !(is_vague && depth == 0),
-                    )
-                })
-                .collect(),
-        )
+        let program = self.program;
+        let reached = program.reached(vec![self.passes[callers.last()?.0].unit]);
+        let steps = reached.iter().flat_map(|unit| program.steps_of(*unit));
+        steps
+            .filter(|(_, step)| step.callees().any(|unit| unit == reason))
+            .nth(1)?;
+        callers.iter().rposition(|(pass, step)| {
+            let others = program
+                .steps_of(self.passes[*pass].unit)
+                .filter(|(at, _)| at != step);
+            let callees = others.flat_map(|(_, other)| other.callees());
+            program.reached(callees.collect()).contains(&reason)
+        })
     }
 
     /// Returns how often each step ran in the frame; zero for those that may have run.

@@ -89,16 +89,22 @@ contract Tools {
     MinHeapLib.Heap heap;
     uint256 public last;
 
+    // Each call that can fail has its own statement, because `viaIR` evaluates operands in another order.
     function divide(uint256 x, uint256 y, uint256 d) external {
-        last = Math.fullMulDivUp(x, y, d) ^ Math.mulWadUp(x, y) ^ Math.divWad(x, y);
+        last = Math.fullMulDivUp(x, y, d);
+        last ^= Math.mulWadUp(x, y);
+        last ^= Math.divWad(x, y);
     }
 
     function power(uint256 x, uint8 n, int256 e) external {
-        last = Math.rpow(x, n, 2) ^ uint256(Math.expWad(e)) ^ uint256(Math.lnWad(e));
+        last = Math.rpow(x, n, 2);
+        last ^= uint256(Math.expWad(e));
+        last ^= uint256(Math.lnWad(e));
     }
 
     function roots(uint256 x, uint256 y) external {
-        last = Math.sqrt(x) ^ Math.cbrt(y) ^ Math.gcd(x, y) ^ Math.log10(x) ^ Math.factorial(y);
+        last = Math.sqrt(x) ^ Math.cbrt(y) ^ Math.gcd(x, y) ^ Math.log10(x);
+        last ^= Math.factorial(y);
     }
 
     function decode(string calldata text) external {
@@ -121,6 +127,7 @@ contract Tools {
     }
 
     function smallest(uint8 count) external {
-        last = heap.smallest(count).length + heap.root() / 2;
+        last = heap.smallest(count).length;
+        last += heap.root() / 2;
     }
 }
