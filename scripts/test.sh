@@ -82,7 +82,7 @@ perform() {
             stacks/remembered.test.mjs stacks/sourcify.test.mjs coverage/accuracy.test.mjs guides/test.mjs
         ;;
     accuracy)
-        PRALINE_COVERAGE_SETS=tokens,governance,uniswap,accounts,solady,morpho,drawn-1,drawn-2,drawn-7,drawn-26 \
+        PRALINE_COVERAGE_SETS=tokens,governance,uniswap,accounts,solady,morpho,drawn-1,drawn-26,drawn-30,drawn-89 \
             PRALINE_COVERAGE_BUILDS=plain,optimizer,viaIR PRALINE_COVERAGE_ROUNDS=4 node tests/projects/alone.mjs coverage/accuracy.test.mjs
         ;;
     measured) node tests/projects/alone.mjs measured/test.mjs measured/builds.test.mjs ;;

@@ -3,8 +3,8 @@
 //! The optimizer merges equal blocks of code, and the source map keeps the span of only one of them. So a span is used
 //! only if the control flow that reaches it is plausible:
 //!
-//! - A jump target belongs to the statement that pushed its address, or begins a function. Other targets are merged
-//!   blocks, whose spans are skipped.
+//! - A jump target belongs to the statement that pushed its address, or begins the function that this names. Other targets are
+//!   merged blocks, whose spans are skipped.
 //! - A function is entered only from a function that mentions its name. This also finds modifiers and inlined
 //!   functions, which are entered without a jump.
 //!
@@ -76,10 +76,17 @@ impl Span<'_> {
         self.source.text.get(self.bytes.clone()).unwrap_or_default()
     }
 
-    /// Returns whether the end of a statement lies between two spans.
-    fn is_apart_from(&self, other: &Self) -> bool {
-        let between = self.bytes.end.min(other.bytes.end)..self.bytes.start.max(other.bytes.start);
-        !other.is_in(self.function)
+    fn names(&self, function: &Function) -> bool {
+        let mut words =
+            (self.text()).split(|c: char| !(c.is_alphanumeric() || c == '_' || c == '$'));
+        function.name == CONSTRUCTOR || words.any(|word| word == function.name)
+    }
+
+    /// Returns whether a span that runs after this one belongs to another statement.
+    fn is_left_for(&self, next: &Self) -> bool {
+        let between = self.bytes.end.min(next.bytes.end)..self.bytes.start.max(next.bytes.start);
+        !next.is_in(self.function)
+            || (self.text().ends_with('}') && self.bytes != next.bytes)
             || (self.source.text.get(between)).is_some_and(|text| text.contains([';', '}']))
     }
 
@@ -246,6 +253,9 @@ impl<'a> CodeMap<'a> {
             let target = instructions.first().and_then(|first| first.span.as_ref());
             let is_merged = match (pushes.get(pcs.start()), target) {
                 (Some((_, true)), _) => true,
+                (Some((Some(from), _)), Some(to)) if to.is_whole() => {
+                    !(self.is_from_ir || from.is_in(to.function) || from.names(to.function))
+                }
                 (Some((from, _)), Some(to)) => {
                     !to.is_whole() && from.is_none_or(|from| !from.overlaps(to))
                 }
@@ -259,7 +269,7 @@ impl<'a> CodeMap<'a> {
                 }
                 let Some(span) = span else { continue };
                 if is_merged {
-                    is_lost |= twin.get_or_insert(span).is_apart_from(span);
+                    is_lost |= twin.get_or_insert(span).is_left_for(span);
                 } else {
                     is_lost = false;
                     if stack.is_empty() {

@@ -17,6 +17,7 @@ use alloy::primitives::Bytes;
 use praline_chain::evm::trace::failed_run::{End, Frame, Position};
 use std::{collections::BTreeMap, sync::Arc};
 
+const SLT: u8 = 0x12;
 const RETURNDATASIZE: u8 = 0x3d;
 const JUMPI: u8 = 0x57;
 /// The first instructions of a library, which compare its own address: `PUSH20`, and `ADDRESS` after its data.
@@ -298,16 +299,22 @@ impl<'a> Run<'a> {
                 return Some(Cause::NoCode(address));
             }
         }
-        let (_, inner) = self.frame.last_call.as_ref()?;
-        // The IR pipeline gives `abi.decode` no span, so it seems to belong to the call before it.
-        let is_certain = !(self.map.is_from_ir && statement.function.mentions.contains("decode"));
-        let is_decoding =
-            inner.end == End::Success && is_certain && self.is_at_last_call(statement);
+        let (position, inner) = self.frame.last_call.as_ref()?;
+        let is_decoding = inner.end == End::Success
+            && self.is_at_last_call(statement)
+            // In code of the IR pipeline, later statements may have run without a span.
+            && (!self.map.is_from_ir || self.lacks_data(statement, *position));
         is_decoding.then_some(Cause::InvalidReturnData {
             address: inner.address?,
             has_code: !inner.code.is_empty(),
             bytes: inner.output.len(),
         })
+    }
+
+    /// Returns whether the last check was that of the size of a call's result, which compares by `SLT`.
+    fn lacks_data(&self, statement: &Span<'_>, call: Position) -> bool {
+        let mut checks = (self.opcodes_since(call)).filter(|opcode| matches!(*opcode, JUMPI | SLT));
+        checks.nth(1) == Some(SLT) && !statement.function.mentions.contains("decode")
     }
 
     /// Returns the frames of a stack, the outermost first.
