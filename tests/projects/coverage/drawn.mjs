@@ -16,16 +16,16 @@ interface Absent { function call(uint256) external returns (uint256); }`;
 
 // `WHEN` becomes a common condition, `RARE` a rare one, `N` a number that no other statement has, and `NAME` a function.
 const PURE = [
-  ...['r = a + b;', 'r += a;', 'r = a * N;', 'r++;', 'r = (a | 1) ** (b & 3);', 'r = uint8(a) * uint8(b);', 'r = a / (b ^ 3);'],
-  ...['r ^= a >> 1;', 'r = b & 7;', 'r |= N;', 'r = WHEN ? a : b;', 'if (WHEN) return r;', 'unchecked {\nr = a - b;\n}'],
-  ...['r = (a | 2) - b;', 'r = (a | 2) - b;', 'require(a != 3 || b != 1);\nr = a + b;', 'r = b & 7;\nassert(a != 1 || b != 1);'],
-  ...['require(!(RARE), "N");', 'require(!(RARE), "same");', 'if (RARE) revert Plain();', 'if (RARE) revert Valued(a);', 'if (RARE) revert();'],
-  ...['r = uint256(Kind(a >> 1));', 'r = new uint256[](a & 3 | 2)[b];', 'r = abi.decode(RARE ? bytes("") : abi.encode(b), (uint256));'],
+  'r = a + b;', 'r += a;', 'r = a * N;', 'r++;', 'r = (a | 1) ** (b & 3);', 'r = uint8(a) * uint8(b);', 'r = a / (b ^ 3);',
+  'r ^= a >> 1;', 'r = b & 7;', 'r |= N;', 'r = WHEN ? a : b;', 'if (WHEN) return r;', 'unchecked {\nr = a - b;\n}',
+  'r = (a | 2) - b;', 'r = (a | 2) - b;', 'require(a != 3 || b != 1);\nr = a + b;', 'r = b & 7;\nassert(a != 1 || b != 1);',
+  'require(!(RARE), "N");', 'require(!(RARE), "same");', 'if (RARE) revert Plain();', 'if (RARE) revert Valued(a);', 'if (RARE) revert();',
+  'r = uint256(Kind(a >> 1));', 'r = new uint256[](a & 3 | 2)[b];', 'r = abi.decode(RARE ? bytes("") : abi.encode(b), (uint256));',
   'assembly ("memory-safe") {\nif eq(xor(a, shl(2, b)), 9) {\nmstore(0, 0x1000N)\nrevert(28, 4)\n}\n}',
 ];
 const STATE = [
-  ...['total = r;', 'owed[a & 3] += b;', 'owed[b & 3] = 5;', 'owed[a & 3] -= b & 1;', 'r = fixedList[a];', 'emit Did(a);', 'list.push(a);'],
-  ...['if (RARE) list.pop();', 'if (RARE) r = Absent(address(99)).call(a);', 'if (RARE) payable(address(this)).transfer(1);'],
+  'total = r;', 'owed[a & 3] += b;', 'owed[b & 3] = 5;', 'owed[a & 3] -= b & 1;', 'r = fixedList[a];', 'emit Did(a);', 'list.push(a);',
+  'if (RARE) list.pop();', 'if (RARE) r = Absent(address(99)).call(a);', 'if (RARE) payable(address(this)).transfer(1);',
 ];
 const PEER = ['r = peer.NAME(b, a);', 'try peer.NAME(a, b) {\nr ^= 1;\n} catch {\ntotal = 2;\n}'];
 
