@@ -175,14 +175,15 @@ impl Producer {
                 }
                 .boxed()
                 .fuse();
-                let idle = self.in_flight.is_empty();
                 futures::select_biased! {
                     done = self.in_flight.select_next_some() => self.finished(&done),
                     submission = next => match submission {
                         Some(submission) => batch.push(submission),
-                        // All senders are dropped, because the node stops.
-                        None if idle => return,
-                        None => {}
+                        // All senders are dropped, because the node stops or the chain closes. The queue no longer waits.
+                        None => match self.in_flight.next().await {
+                            Some(done) => self.finished(&done),
+                            None => return,
+                        },
                     },
                     () = timer.fuse() => {}
                     () = changed.fuse() => {}
