@@ -97,7 +97,10 @@ impl ChainClients {
             };
             let (clients, invariants) = (self.clone(), cluster.invariants.clone());
             executor::spawn_for(process.owner, 0, async move {
-                if let Err(problem) = clients.act(&process.replica, name, (kind, count)).await {
+                // A failing disk may refuse a request. The last check still needs each chain at each member.
+                if let Err(problem) = clients.act(&process.replica, name, (kind, count)).await
+                    && !problem.contains(crate::world::disk::BAD_READ)
+                {
                     invariants.violated(format!("node {}: {problem}", process.owner.node));
                 }
             });

@@ -46,6 +46,9 @@ pub(crate) struct DiskFaults {
     pub(crate) delay_us: u64,
 }
 
+/// The error of an injected fault.
+pub(crate) const BAD_READ: &str = "a sector cannot be read";
+
 #[derive(Debug, Default)]
 struct Inner {
     names: BTreeMap<String, u64>,
@@ -161,7 +164,7 @@ impl Disk {
         if kind == Kind::Read {
             let bad_reads = inner.faults.bad_reads;
             if bad_reads > 0 && executor::random(|random| random.chance(bad_reads)) {
-                return Err(io::Error::other("a sector cannot be read"));
+                return Err(io::Error::other(BAD_READ));
             }
             return Ok(true);
         }
