@@ -25,6 +25,14 @@ fn a_cluster_runs_named_chains() {
     }
 }
 
+#[test]
+fn a_chain_outlives_a_bad_read_and_closes_during_a_proposal() {
+    for seed in [16, 124] {
+        let report = run(&Settings::new(FIRST_SEED_WITH_CHAINS + seed, STEPS));
+        assert_eq!(report.violation, None, "{report}");
+    }
+}
+
 /// Searches from a seed that is known to find the failpoint.
 fn find(failpoint: ChainFailpoint, conditions: &str, first: u64) {
     let found = (first..first + 100).find_map(|seed| {
