@@ -1,7 +1,10 @@
 //! Tests limits: no client can block others, and abandoned work ends.
 
 use crate::{Allowed, CallGas, Limits, testing::Servers};
-use futures::{SinkExt as _, StreamExt as _};
+use futures::{
+    SinkExt as _, StreamExt,
+    stream::{FuturesUnordered, select_all},
+};
 use serde_json::{Value, json};
 use std::{
     sync::atomic::{AtomicBool, Ordering},
@@ -249,7 +252,9 @@ async fn subscribers_are_evicted_if_no_other_connection_is_idle() {
     }
     let response = timeout(PATIENCE, servers.post(1, CALL)).await.unwrap();
     assert!(response.contains("0x7a69"));
-    let end = timeout(PATIENCE, subscribed[0].next()).await.unwrap();
+    // A connection becomes idle after its response is sent, so the client cannot know which is the oldest.
+    let mut messages = select_all(subscribed);
+    let end = timeout(PATIENCE, messages.next()).await.unwrap();
     let has_close_code =
         matches!(&end, Some(Ok(Message::Close(Some(frame)))) if frame.code == CloseCode::Again);
     assert!(has_close_code, "{end:?}");
@@ -281,12 +286,14 @@ async fn websockets_of_other_machines_evict_only_each_other() {
         socket.next().await.unwrap().unwrap();
         sockets.push(socket);
     }
-    for evicted in &mut sockets[1..5] {
-        let end = timeout(PATIENCE, evicted.next()).await.unwrap();
+    let (local, remote) = sockets.split_first_mut().unwrap();
+    let mut ends: FuturesUnordered<_> = remote.iter_mut().map(StreamExt::next).collect();
+    for _ in 0..4 {
+        let end = timeout(PATIENCE, ends.next()).await.unwrap().unwrap();
         assert!(matches!(end, Some(Ok(Message::Close(_)))), "{end:?}");
     }
-    sockets[0].send(Message::text(CALL)).await.unwrap();
-    assert!(sockets[0].next().await.unwrap().unwrap().is_text());
+    local.send(Message::text(CALL)).await.unwrap();
+    assert!(local.next().await.unwrap().unwrap().is_text());
 }
 
 #[tokio::test(flavor = "multi_thread")]
