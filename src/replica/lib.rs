@@ -12,6 +12,7 @@
 pub mod api;
 mod applier;
 pub mod assemble;
+mod backend;
 pub mod branch;
 pub mod certificate;
 #[doc(hidden)]

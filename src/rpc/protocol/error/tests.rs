@@ -1,7 +1,8 @@
 #![allow(clippy::unwrap_used)]
 use super::*;
 use alloy::primitives::{Address, U256, bytes};
-use praline_replica::api::Unfinished;
+use praline_chain::{evm::call::CallError, transaction::TransactionError, view::ViewError};
+use praline_replica::api::{ReadError, Unfinished, WriteError};
 
 fn shown(error: impl Into<RpcError>) -> String {
     serde_json::to_string(&ErrorObjectOwned::from(error.into())).unwrap()
