@@ -335,6 +335,10 @@ fn audit_state_reads(
     let auditor = Auditor { block };
     let number = block.header.number;
     let unreadable = |source| AuditError::Read { number, source };
+    if !block.from_dump && (number > chain.spec().genesis.number || chain.fork().is_none()) {
+        let by = "is what a walk from older states gives";
+        auditor.same("stateRoot", &block.header.state_root, &whole.root(), by)?;
+    }
     let by_key = archive.state_at(chain.state(), chain.version(), block.version);
     let by = "is what the whole state has";
     for (address, account) in whole.accounts() {

@@ -417,11 +417,20 @@ impl State {
         for (_, facts) in lists.take_while(|(learned, _)| **learned <= version) {
             let accounts = facts.accounts.iter().map(|account| (account.0, None));
             keys.accounts.extend(accounts);
+            // A slot that came before its account counts only when it comes again.
+            let counts = |key: &_| {
+                known
+                    .index
+                    .slots
+                    .get(key)
+                    .is_some_and(|(learned, _)| *learned <= version)
+            };
             let slots = facts
                 .slots
                 .iter()
-                .map(|slot| ((slot.0, slot.1), U256::ZERO));
-            keys.storage.extend(slots);
+                .map(|slot| (slot.0, slot.1))
+                .filter(counts);
+            keys.storage.extend(slots.map(|key| (key, U256::ZERO)));
         }
         known.settled = known.settled.max(version);
     }
