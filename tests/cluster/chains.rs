@@ -5,9 +5,10 @@
 
 mod durability;
 mod refresh;
+mod upkeep;
 
 use crate::harness::{
-    CallError, Cluster, Connection, Options, Running, assert_refused, eventually,
+    CallError, Cluster, Connection, Running, assert_refused, eventually,
     network::{DEV, FUNDED, HEIGHT, Network, STORE, stored, word},
     quantity, run,
 };
@@ -486,81 +487,6 @@ async fn a_token_for_some_chains_reaches_nothing_else() {
         .await,
         200
     );
-}
-
-#[tokio::test]
-async fn an_unused_chain_sleeps_mines_what_it_has_missed_and_expires() {
-    let cluster = Cluster::start(&Options {
-        cluster: "chain_idle_seconds = 1\nchains_max = 3\nchain_bytes_max = 100_000",
-        ..Options::default()
-    })
-    .await;
-    let (leader, follower) = (
-        &cluster.nodes[cluster.leader().await],
-        &cluster.nodes[cluster.follower().await],
-    );
-    for options in [
-        json!({"name": "timed", "blockTime": 0.2}),
-        json!({"name": "used", "ttl": 3}),
-        json!({"name": "unused", "ttl": 3}),
-    ] {
-        follower.ask("chain_create", json!([options])).await;
-    }
-    assert!(
-        follower
-            .call("chain_create", json!([{"name": "more"}]))
-            .await
-            .unwrap_err()
-            .to_string()
-            .contains("cluster.chains_max")
-    );
-    let mut used = at(follower.rpc, "/chain/used").await;
-    let mut slept_at = Value::Null;
-    let is_over = eventually(async || {
-        height(&mut used).await;
-        let listed = leader.ask("chain_list", json!([])).await;
-        let was_asleep = !std::mem::replace(&mut slept_at, listed[0]["blockNumber"].clone())
-            .is_null()
-            && listed[0]["asleep"] == true;
-        was_asleep && listed.as_array().unwrap().len() == 2
-    });
-    assert!(is_over.await, "{}", cluster.printed());
-    assert_eq!(
-        status(&mut at(follower.rpc, "/chain/unused").await).await,
-        404
-    );
-    let mut timed = at(follower.rpc, "/chain/timed").await;
-    let (newest, first) = (
-        timed
-            .ask("eth_getBlockByNumber", json!(["latest", false]))
-            .await,
-        timed
-            .ask("eth_getBlockByNumber", json!(["0x0", false]))
-            .await,
-    );
-    let (blocks, seconds) = (
-        quantity(&newest["number"]),
-        quantity(&newest["timestamp"]) - quantity(&first["timestamp"]),
-    );
-    assert!(
-        blocks > u128::from(slept_at.as_u64().unwrap()) && seconds >= 2,
-        "{blocks} blocks in {seconds} s, asleep at {slept_at}"
-    );
-
-    let snapshot = used.ask("evm_snapshot", json!([])).await;
-    used.ask(
-        "anvil_setCode",
-        json!([FUNDED, format!("0x{}", "5b".repeat(110_000))]),
-    )
-    .await;
-    assert!(
-        eventually(async || used
-            .call("evm_mine", json!([]))
-            .await
-            .is_err_and(|error| error.to_string().contains("cluster.chain_bytes_max")))
-        .await
-    );
-    assert_eq!(used.ask("evm_revert", json!([snapshot])).await, true);
 }
 
 #[tokio::test]

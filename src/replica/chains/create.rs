@@ -3,7 +3,7 @@
 //! Of several members that create one name at once, the first to publish wins, and the others delete their chains. One
 //! that a killed member has left expires.
 
-use super::{ChainError, Chains, upkeep};
+use super::{ChainError, Chains, expiry, upkeep};
 use crate::{
     Replica,
     api::{Backend as _, WriteError},
@@ -84,7 +84,7 @@ impl Chains {
         let created = async {
             let chain = self.wake(number, &new.name).await?;
             self.fill(&chain.replica()?, &new).await?;
-            let at_ms = upkeep::expiry(environment.now_ms(), ttl_ms);
+            let at_ms = expiry::after_use(environment.now_ms(), ttl_ms);
             Ok(self.change(CatalogueChange::Publish(number, at_ms)).await?)
         };
         let error = match created.await {

@@ -8,7 +8,8 @@
 //! set       the chains in memory; what the main chain's applier and flush do to them
 //! log       a chain's view of the cluster's log
 //! create    adds a chain, fills it, and publishes its name
-//! upkeep    sleep and expiry
+//! upkeep    lets chains sleep, and ends them
+//! expiry    when an unused chain ends
 //! network   a chain's view of its upstream network
 //! ```
 //!
@@ -16,6 +17,7 @@
 //! named chain may be ahead of it, and then skips the entries that it has.
 
 mod create;
+mod expiry;
 mod log;
 mod network;
 mod set;

@@ -1,9 +1,12 @@
 //! Lets unused chains sleep, and ends those that have expired. One task does that for all chains of a member.
 //!
 //! A member tells the others which chains its clients use. Only the leader postpones an expiry or deletes a chain, by an
-//! entry, so no member's own clock decides that.
+//! entry, and by the cluster's time.
 
-use super::{Chains, NamedChain};
+use super::{
+    Chains, NamedChain,
+    expiry::{Fate, Watch},
+};
 use crate::{
     Replica,
     api::Backend as _,
@@ -22,19 +25,12 @@ use std::{
 
 /// The time after its last entry at which a chain ends that its creator has not completed.
 pub(super) const UNPUBLISHED_TTL_MS: u64 = 600_000;
-/// The time for which a member leads before it deletes a chain with a longer `ttl`. After an outage, clients return first.
-const GRACE_MS: u64 = 600_000;
 /// The shortest time between two rounds.
 const PERIOD_MS_MIN: u64 = 100;
 /// The time after which an idle chain that was not stored yet is looked at again.
 const SLEEP_RETRY_MS: u64 = 1_000;
 /// The time limit of a report to another member.
 const REPORT_LIMIT: Duration = Duration::from_secs(10);
-
-/// Returns the expiry of a chain that was just used. It is an eighth later than needed, so that few uses need an entry.
-pub(super) fn expiry(now_ms: u64, ttl_ms: u64) -> u64 {
-    now_ms.saturating_add(ttl_ms).saturating_add(ttl_ms / 8)
-}
 
 impl Chains {
     /// Returns the time without use after which a chain ends, if it does.
@@ -95,8 +91,8 @@ impl Chains {
 struct Upkeep {
     /// When each chain in memory was last needed, on the monotonic clock.
     needed_ms: BTreeMap<u64, u64>,
-    /// Since when this member leads, on that clock.
-    leads_since_ms: Option<u64>,
+    /// `None` unless this member leads.
+    watch: Option<Watch>,
 }
 
 /// Runs until the member stops.
@@ -136,7 +132,6 @@ impl Upkeep {
             chains.main.0.environment.monotonic_ms(),
         );
         let leads = chains.main.0.log.view().leads();
-        self.leads_since_ms = leads.then(|| self.leads_since_ms.unwrap_or(now_ms));
         let (before, mut used, mut periods) =
             (std::mem::take(&mut self.needed_ms), Vec::new(), Vec::new());
         for chain in chains.set.all() {
@@ -180,37 +175,47 @@ impl Upkeep {
     }
 
     /// Postpones the expiry of the used chains, and deletes the expired ones, if this member leads. Returns the time until
-    /// the next expiry.
-    async fn expire(&self, chains: &Chains, used: &[u64]) -> Option<u64> {
-        let (main, environment) = (chains.main.local(), &chains.main.0.environment);
-        let (now_ms, led_ms) = (
-            environment.now_ms(),
-            environment
-                .monotonic_ms()
-                .saturating_sub(self.leads_since_ms?),
-        );
-        let (mut renewed, mut changes, mut pauses) = (Vec::new(), Vec::new(), Vec::new());
+    /// the next look.
+    async fn expire(&mut self, chains: &Chains, used: &[u64]) -> Option<u64> {
+        let (
+            main,
+            Inner {
+                log, environment, ..
+            },
+        ) = (chains.main.local(), &*chains.main.0);
+        let watch = Watch::at(self.watch, environment.now_ms(), environment.monotonic_ms());
+        self.watch = log.view().leads().then_some(watch);
+        self.watch?;
+        let (mut renewed, mut reprieved, mut ended, mut pauses) = (Vec::new(), 0, None, Vec::new());
         for (number, listing) in main.catalogue().iter() {
             let Some(ttl_ms) = chains.ttl_ms(listing) else {
                 continue;
             };
-            let left_ms = listing.expires_at_ms.saturating_sub(now_ms);
-            let pause_ms = left_ms.max(ttl_ms.min(GRACE_MS).saturating_sub(led_ms));
-            if used.contains(&number) {
-                renewed.extend((left_ms < ttl_ms).then(|| (number, expiry(now_ms, ttl_ms))));
-            } else if pause_ms == 0 {
-                changes.push(CatalogueChange::Delete(number));
+            match watch.fate(listing.expires_at_ms, ttl_ms, used.contains(&number)) {
+                Fate::Waits(pause_ms) => pauses.push(pause_ms),
+                Fate::Renewed(at_ms) => renewed.push((number, at_ms)),
+                Fate::Reprieved(at_ms) => {
+                    renewed.push((number, at_ms));
+                    reprieved += usize::from(listing.is_published);
+                }
+                Fate::Deleted => ended = Some((number, &listing.name)),
             }
-            // The wall clock may jump, and a laptop may sleep.
-            pauses.push(pause_ms.min(GRACE_MS));
         }
-        changes.extend((!renewed.is_empty()).then_some(CatalogueChange::Renew(renewed)));
         // One change at a time, so that each deletion is decided by the newest uses.
-        if let Some(change) = changes.pop()
-            && let Err(error) = chains.change(change).await
-        {
-            tracing::debug!(%error, "cannot change the expiry of a chain");
+        let (change, deleted) = match ended {
+            _ if !renewed.is_empty() => (CatalogueChange::Renew(renewed), None),
+            Some((number, name)) => (CatalogueChange::Delete(number), Some(name)),
+            None => return pauses.into_iter().min(),
+        };
+        match (chains.change(change).await, deleted) {
+            (Err(error), _) => tracing::debug!(%error, "cannot change the expiry of a chain"),
+            (Ok(()), Some(name)) => tracing::info!("the unused chain `{name}` has expired"),
+            (Ok(()), None) if reprieved > 0 => tracing::warn!(
+                "{reprieved} of the named chains were due to expire during an outage or a jump of the clock, and end later \
+                 instead: `praline chain list` shows when, and any request keeps one"
+            ),
+            (Ok(()), None) => {}
         }
-        pauses.into_iter().min()
+        Some(PERIOD_MS_MIN)
     }
 }

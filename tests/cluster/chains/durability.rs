@@ -244,7 +244,7 @@ async fn no_write_is_lost_by_kills_a_lost_disk_a_new_member_or_a_restore() {
             verified.status.success()
                 && verified
                     .stdout
-                    .contains(&format!("The chain `c{busy}` has 12 correct blocks")),
+                    .contains(&format!("The chain `c{busy}` is whole: 12 blocks")),
             "{}{}",
             verified.stdout,
             verified.stderr

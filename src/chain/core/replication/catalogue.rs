@@ -248,7 +248,10 @@ impl Chain {
             }),
             CatalogueChange::Renew(times) => {
                 for (number, at_ms) in times {
-                    catalogue.change(*number, |listing| listing.expires_at_ms = *at_ms);
+                    // A new leader may not have applied an earlier renewal yet.
+                    catalogue.change(*number, |listing| {
+                        listing.expires_at_ms = listing.expires_at_ms.max(*at_ms)
+                    });
                 }
             }
             CatalogueChange::Delete(number) => drop(catalogue.chains.remove(number)),

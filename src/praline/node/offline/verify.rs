@@ -163,7 +163,7 @@ fn audit_named(main: &Chain, archive: &Archive, printer: &Printer) -> Result<(),
             printer.warning(&format!("the error is in the chain `{name}`"));
         })?;
         printer.text(format!(
-            "The chain `{name}` has {blocks} correct blocks and {roots} correct state roots"
+            "The chain `{name}` is whole: {blocks} blocks, with {roots} state roots recomputed"
         ));
     }
     Ok(())
