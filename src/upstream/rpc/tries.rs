@@ -68,9 +68,14 @@ impl<'a> Tries<'a> {
             return Ok(());
         }
         let is_behind = fault.kind == Kind::Behind;
-        let mut pause = self.pause / if is_behind { BEHIND_SPEED } else { 1 };
+        let pause = self.pause
+            / if is_behind {
+                BEHIND_SPEED * BEHIND_REQUESTS
+            } else {
+                1
+            };
+        // A pruned state does not come back, and its error must arrive before the client's timeout.
         if is_behind && endpoint.options.retries > 0 && !says(&fault.reason, NO_STATE) {
-            pause /= BEHIND_REQUESTS;
             self.behind += 1;
             if !self.behind.is_multiple_of(BEHIND_REQUESTS) {
                 self.sleep(pause).await;
@@ -115,5 +120,31 @@ impl<'a> Tries<'a> {
         let refill = units.map_or(0, |units| 1000 * UNITS_PER_CALL / units.max(1));
         let pause = pause.max(Duration::from_millis(refill));
         tokio::time::sleep(pause.min(PAUSE_MAX)).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+
+    use super::*;
+
+    /// Returns the virtual time after which a call with the default options gives up.
+    async fn patience(reason: &str) -> Duration {
+        let endpoint = Endpoint::new("http://127.0.0.1:1".parse().unwrap(), Options::default());
+        let (mut tries, start) = (Tries::new(&endpoint), tokio::time::Instant::now());
+        while tries
+            .after_call(&Fault::new(Kind::Behind, reason))
+            .await
+            .is_ok()
+        {}
+        start.elapsed()
+    }
+
+    /// Each of three members asks by hash and by number, and viem waits for ten seconds.
+    #[tokio::test(start_paused = true)]
+    async fn a_pruned_state_is_reported_soon_and_a_lag_is_waited_for() {
+        assert!(6 * patience("missing trie node").await < Duration::from_secs(10));
+        assert!(patience("header not found").await > Duration::from_secs(7));
     }
 }
