@@ -155,9 +155,11 @@ impl Cluster {
     pub(crate) async fn reconcile(&self) {
         let deadline = executor::now() + LEADER_LIMIT;
         while executor::now() < deadline {
-            let fresh = self
-                .leading()
-                .filter(|process| process.consensus.quorum_is_fresh(2 * PAUSE));
+            // The next leader may drop a membership that is not committed.
+            let fresh = self.leading().filter(|Process { consensus, .. }| {
+                consensus.quorum_is_fresh(2 * PAUSE)
+                    && consensus.membership().index <= consensus.status().committed_index
+            });
             if let Some(process) = fresh {
                 let members = process.consensus.status().members;
                 for id in self.ids() {

@@ -80,3 +80,15 @@ fn a_fork_that_is_applied_after_its_time_limit_succeeds() {
         1832-1834,1838-1839";
     passes(&again(600_088, 5_000, only, ""));
 }
+
+/// A walk over old states took a slot that had come before its account.
+#[test]
+fn a_fact_for_an_earlier_fork_stays_out_of_old_states() {
+    passes(&again(1_000_490, 60, "1-33,35-36,57", ""));
+}
+
+/// The check kept a node whose addition the next leader dropped, and then expected it to serve.
+#[test]
+fn a_node_whose_addition_is_lost_is_no_member() {
+    passes(&again(11_182, 60, "1-13,15-50,53-60", ""));
+}
