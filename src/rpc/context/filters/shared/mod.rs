@@ -1,4 +1,4 @@
-//! Gives all members the filters of the main chain.
+//! Gives all members the filters of a replicated chain.
 //!
 //! The creation of a filter, its removal, and each poll that finds something is a [`Notice`] in the log. So all members apply
 //! them in one order among the chain's events, and keep the same filters in memory. A poll that finds nothing only tells the
