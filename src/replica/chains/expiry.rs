@@ -29,6 +29,7 @@ pub(super) enum Fate {
 
 /// The time for which a member has led with a steady clock.
 #[derive(Clone, Copy, Debug)]
+#[allow(clippy::struct_field_names)] // the unit
 pub(super) struct Watch {
     /// Its start and its end, Unix milliseconds.
     since_ms: u64,

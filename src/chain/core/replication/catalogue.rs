@@ -250,7 +250,7 @@ impl Chain {
                 for (number, at_ms) in times {
                     // A new leader may not have applied an earlier renewal yet.
                     catalogue.change(*number, |listing| {
-                        listing.expires_at_ms = listing.expires_at_ms.max(*at_ms)
+                        listing.expires_at_ms = listing.expires_at_ms.max(*at_ms);
                     });
                 }
             }
