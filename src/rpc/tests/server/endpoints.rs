@@ -155,19 +155,18 @@ async fn ipc_serves_unframed_values_and_subscriptions() {
     // Two calls in one write, then one call in pieces, without newlines.
     ipc.send(&format!("{CALL}{}", CALL.replace(":1,", ":2,")))
         .await;
-    let (first, second) = (ipc.next().await, ipc.next().await);
-    assert_eq!(first["result"], "0x7a69");
-    let ids: Vec<_> = [&first, &second]
-        .map(|response| response["id"].as_u64())
-        .into();
-    assert!(ids.contains(&Some(1)) && ids.contains(&Some(2)));
+    // The calls run side by side, so either may end first.
+    let mut responses = [ipc.next().await, ipc.next().await];
+    responses.sort_by_key(|response| response["id"].as_u64());
+    let response = |id: u64| json!({"jsonrpc": "2.0", "id": id, "result": "0x7a69"});
+    assert_eq!(responses, [response(1), response(2)]);
     let (begin, end) = CALL.split_at(20);
     ipc.send(begin).await;
     tokio::time::sleep(Duration::from_millis(20)).await;
     ipc.send(end).await;
-    assert_eq!(ipc.next().await, first);
+    assert_eq!(ipc.next().await, response(1));
     ipc.send(&format!("[{CALL},{CALL}]")).await;
-    assert_eq!(ipc.next().await, json!([first, first]));
+    assert_eq!(ipc.next().await, json!([response(1), response(1)]));
     ipc.send("nonsense\n").await;
     assert_eq!(ipc.next().await["error"]["code"], -32700);
     let subscribe =
