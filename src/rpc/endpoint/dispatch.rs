@@ -84,9 +84,10 @@ impl Endpoint {
             }
         };
         let (payload, was_long) = self.step_by_step(pin!(self.call(&request, caller))).await;
-        let response = request
-            .id
-            .map(|id| (id, self.counted(&request, payload, memory)));
+        let response = match request.id {
+            Some(id) => Some((id, self.counted(&request, payload, memory).await)),
+            None => None,
+        };
         // The calls of a batch are often ready immediately, so without yielding a batch would occupy the thread until
         // it ends. Memory is reserved before the yield, so that earlier calls get it first. `eth_subscribe` never
         // yields here, because its response must precede its first event.
@@ -97,7 +98,7 @@ impl Endpoint {
     }
 
     /// Reserves memory for a response, or replaces the response with an error.
-    fn counted(
+    async fn counted(
         &self,
         request: &Request<'_>,
         payload: ResponsePayload,
@@ -107,7 +108,7 @@ impl Endpoint {
             Err(error) if !payload.is_short() => {
                 let method = self.methods.get(&*request.method);
                 if method.is_some_and(|method| method.drains_filter) {
-                    methods::remove_drained_filter(&self.context, request);
+                    Box::pin(methods::remove_drained_filter(&self.context, request)).await;
                 }
                 self.refusal(error)
             }

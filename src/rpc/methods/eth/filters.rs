@@ -123,17 +123,15 @@ async fn filter_changes(call: Call, id: String) -> RpcResult {
         .await
 }
 
-/// Removes a filter whose changes were read but cannot be sent, because a filter must have no gap.
-pub(crate) fn remove_drained_filter(context: &Arc<Context>, request: &Request<'_>) {
+/// Removes a filter whose changes were read but cannot be sent, because a filter must have no gap. The refusal
+/// waits for this, or the client's next poll could come first.
+pub(crate) async fn remove_drained_filter(context: &Context, request: &Request<'_>) {
     if let Some(params) = request.params
         && let Ok(params) = serde_json::from_str::<Vec<Option<String>>>(params)
         && let Some(Some(id)) = params.first()
     {
         if let Some(peers) = peers_of(context, id) {
-            let (main, peers, id) = (Arc::clone(context), peers.clone(), id.clone());
-            context.node.host.spawn(Box::pin(async move {
-                drop(shared::remove(&main, &peers, id).await);
-            }));
+            drop(shared::remove(context, peers, id.clone()).await);
         }
         context.filters.remove(id);
     }

@@ -309,12 +309,15 @@ async fn a_filter_is_removed_when_its_changes_are_refused() {
     let polls = filters
         .each_ref()
         .map(|id| request("eth_getFilterChanges", id));
-    let responses = servers.post(1, &format!("[{}]", polls.join(","))).await;
+    // The third call is the earliest poll that can follow the refusal.
+    let batch = format!("[{},{1},{1}]", polls[0], polls[1]);
+    let responses = servers.post(1, &batch).await;
     assert_eq!(responses.matches("too large").count(), 1, "{responses}");
+    assert!(responses.contains("filter not found"), "{responses}");
     assert!(servers.post(1, &polls[0]).await.contains(r#""result":[]"#));
     assert!(
         servers
-            .post(1, &polls[1])
+            .post(2, &polls[1])
             .await
             .contains("filter not found")
     );
