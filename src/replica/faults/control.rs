@@ -7,12 +7,16 @@ use super::{
 use alloy::primitives::Bytes;
 use futures::future::{BoxFuture, Either, FutureExt, join_all, select};
 use parking_lot::RwLock;
-use praline_consensus::{MessageKind, PeerService, Transport};
+use praline_consensus::{MessageKind, PeerError, PeerService, Transport};
 use praline_types::{Member, MemberId};
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 /// The timeout of a command to a member.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
+/// The pause between two looks at a missing connection, and their number. A member that has just started serves
+/// clients before all others have connected to it.
+const CONNECT_PAUSE: Duration = Duration::from_millis(20);
+const CONNECT_PAUSES_MAX: u32 = 25;
 /// The delay of a kill, so that the response is sent first.
 const RESPONSE_PAUSE: Duration = Duration::from_millis(50);
 
@@ -159,9 +163,20 @@ impl Control {
 
     async fn send_one(&self, to: MemberId, command: &FaultCommand) -> Option<Vec<FaultCommand>> {
         let request = postcard::to_allocvec(command).ok()?;
+        let environment = self.faults.environment();
+        for _ in 0..CONNECT_PAUSES_MAX {
+            // The page asks for the list all the time, also while a member is down.
+            if *command == FaultCommand::List || self.transport.reachable(to) {
+                break;
+            }
+            environment.sleep(CONNECT_PAUSE).await;
+        }
         let response = self.transport.send(to, MessageKind::Fault, request.into());
-        let limit = self.faults.environment().sleep(RESPONSE_TIMEOUT);
-        match select(response, limit).await {
+        match select(response, environment.sleep(RESPONSE_TIMEOUT)).await {
+            // On a busy machine, a kill overtakes its response.
+            Either::Left((Err(PeerError::Lost(_)), _)) if *command == FaultCommand::Kill => {
+                Some(Vec::new())
+            }
             Either::Left((response, _)) => postcard::from_bytes(&response.ok()?).ok(),
             Either::Right(_) => None,
         }

@@ -1,7 +1,7 @@
 //! Tests faults between two ends in memory, with a clock that the test controls.
 #![allow(clippy::unwrap_used)]
 
-use super::{EdgeFault, Faults, FaultyTransport, command::FaultCommand};
+use super::{Control, EdgeFault, Faults, FaultyTransport, command::FaultCommand};
 use crate::testing::TestEnvironment;
 use alloy::primitives::Bytes;
 use futures::{
@@ -11,6 +11,7 @@ use futures::{
 use praline_consensus::{MessageKind, PeerError, PeerService, Transport};
 use praline_types::MemberId;
 use std::{
+    collections::BTreeMap,
     sync::{Arc, Mutex},
     time::{Duration, Instant},
 };
@@ -195,4 +196,44 @@ async fn clients_hang_until_the_limit() {
     faults.answering().await;
     assert!(start.elapsed() >= Duration::from_millis(40));
     assert!(!faults.hold_clients());
+}
+
+/// A peer that is connected from a moment on, and whose connection ends before each response.
+struct Dying {
+    connected: tokio::time::Instant,
+}
+
+impl Transport for Dying {
+    fn send(
+        &self,
+        to: MemberId,
+        _kind: MessageKind,
+        _request: Bytes,
+    ) -> BoxFuture<'static, Result<Bytes, PeerError>> {
+        if self.reachable(to) {
+            return ready(Err(PeerError::Lost(to))).boxed();
+        }
+        ready(Err(PeerError::Unreachable(to))).boxed()
+    }
+    fn reachable(&self, _id: MemberId) -> bool {
+        tokio::time::Instant::now() >= self.connected
+    }
+    fn serve(&self, _kind: MessageKind, _service: Option<Arc<dyn PeerService>>) {}
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_kill_waits_for_a_new_connection_and_needs_no_response() {
+    for (command, connected_ms, is_applied) in [
+        (FaultCommand::Kill, 0, true),
+        (FaultCommand::Kill, 300, true),
+        (FaultCommand::Kill, 60_000, false),
+        (FaultCommand::Heal, 0, false),
+    ] {
+        let connected = tokio::time::Instant::now() + Duration::from_millis(connected_ms);
+        let faults = Faults::new(Arc::new(TestEnvironment::new(1)));
+        let peer = Arc::new(Dying { connected });
+        let control = Control::start(1, BTreeMap::new(), peer, faults, Arc::new(|| ()));
+        let report = control.send(vec![(2, command)]).await;
+        assert_eq!(report.applied == ["2"], is_applied, "{connected_ms}");
+    }
 }
