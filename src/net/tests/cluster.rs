@@ -199,9 +199,18 @@ fn slow_machine() -> ConsensusConfig {
     }
 }
 
+/// For tests that keep their first leader, whom no pause of a busy machine may depose.
+fn one_leader() -> ConsensusConfig {
+    ConsensusConfig {
+        election_timeout_min_ms: 3_000,
+        election_timeout_max_ms: 6_000,
+        ..slow_machine()
+    }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn pipelined_proposals_are_applied_in_order_on_all_members() {
-    let cluster = Cluster::new(3, true, slow_machine()).await;
+    let cluster = Cluster::new(3, true, one_leader()).await;
     let leader = cluster.leader().await;
     let proposals: Vec<_> = (0..1_000)
         .map(|i| cluster.at(leader).propose(payload(&i.to_string())))
@@ -386,7 +395,7 @@ async fn leadership_can_be_transferred() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn members_are_removed_added_and_promoted_while_the_cluster_runs() {
-    let cluster = Cluster::new(3, false, slow_machine()).await;
+    let cluster = Cluster::new(3, false, one_leader()).await;
     cluster.write("one".to_owned()).await;
     cluster.all_hold(1).await;
     let leader = cluster.at(cluster.leader().await);

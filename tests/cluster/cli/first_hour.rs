@@ -29,7 +29,9 @@ async fn a_first_start_has_no_warning_and_fits_one_screen() {
         let stdout = program.stdout();
         let for_scripts = stdout.lines().skip_while(|line| *line != "Chain ID");
         let for_scripts = for_scripts.take_while(|line| !line.starts_with("Chain ID:"));
-        let screen = stdout.lines().count() - for_scripts.count() - 3;
+        // A slow start names its steps before the banner.
+        let banner = stdout.lines().skip_while(|line| line.ends_with('…'));
+        let screen = banner.count() - for_scripts.count() - 3;
         assert!(screen <= 37 + usize::from(nodes), "{}", program.stdout());
         let url = format!("http://127.0.0.1:{port}");
         let status = run(dir.path(), ["status", "--url", &url]).await;

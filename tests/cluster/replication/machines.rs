@@ -143,6 +143,9 @@ async fn the_chain_of_a_single_node_moves_to_three() {
         .await;
     }
     let mut cluster = cluster.started().await;
+    // The config lacks the accounts, so the first start adds them once there is a leader.
+    let has_account = async || cluster.nodes[1].ask("eth_accounts", json!([])).await[0] == account;
+    assert!(eventually(has_account).await);
     cluster.nodes[0].kill().await;
     cluster.nodes[1].ask("eth_sendTransaction", transfer).await;
     assert_eq!(cluster.nodes[2].balance(DEV[0]).await, 2);

@@ -1,7 +1,7 @@
 //! Calls every method once on a follower of a real cluster, and checks its effect on the two other nodes. The table in
 //! `methods.txt` must have all methods.
 
-use crate::harness::{Cluster, Node, quantity};
+use crate::harness::{Cluster, Node, eventually, quantity};
 use praline::rpc::method_names;
 use serde_json::{Value, json};
 use std::{
@@ -221,6 +221,17 @@ impl Bench {
 
     /// Returns the result of all nodes, which must be equal.
     async fn everywhere(&self, method: &str, params: &Value) -> Value {
+        // These tell what a node knows, without a look at the leader.
+        if ["cluster_members", "raft_leader"].contains(&method) {
+            let agree = async || {
+                let mut results = Vec::new();
+                for node in &self.cluster.nodes {
+                    results.push(lasting(node.ask(method, params.clone()).await));
+                }
+                results.iter().all(|result| *result == results[0])
+            };
+            assert!(eventually(agree).await, "{method}");
+        }
         let first = lasting(self.ask(method, params.clone()).await);
         for node in self.others() {
             let response = lasting(node.ask(method, params.clone()).await);

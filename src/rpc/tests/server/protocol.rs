@@ -148,8 +148,10 @@ async fn oversized_responses_are_refused_one_by_one() {
     let servers = Servers::with(limits, Allowed::Any).await;
     let call = r#"{"id":1,"method":"eth_getBlockByNumber","params":["0x0",false]}"#;
     let response = servers.post(1, &format!("[{call},{call},{call}]")).await;
-    let responses: Vec<Value> = serde_json::from_str(&response).unwrap();
-    assert!(responses[0]["result"].is_object());
+    let mut responses: Vec<Value> = serde_json::from_str(&response).unwrap();
+    // Reads run side by side, and the one that ends first gets the room.
+    responses.sort_by_key(|response| response.get("error").is_some());
+    assert!(responses[0]["result"].is_object(), "{response}");
     assert_eq!(responses[2]["error"]["code"], -32000);
     assert_eq!(responses[2]["id"], 1);
 }
