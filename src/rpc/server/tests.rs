@@ -124,10 +124,13 @@ fn a_short_call_is_one_read_one_write_and_few_allocations() {
         )
     };
     assert_eq!(counts(), (ROUNDS, ROUNDS));
-    let used = measure(|| runtime.block_on(ask(&mut client, ROUNDS)));
+    let mut used: Vec<_> = (0..ROUNDS)
+        .map(|_| measure(|| runtime.block_on(ask(&mut client, 1))).count_total)
+        .collect();
     assert_eq!(counts(), (2 * ROUNDS, 2 * ROUNDS));
-    let each = used.count_total / ROUNDS as u64;
-    assert!(each <= 40, "{each} allocations");
+    // The node's timers run on this thread too, and allocate during some calls.
+    used.sort_unstable();
+    assert!(used[ROUNDS / 2] <= 40, "allocations: {used:?}");
 }
 
 /// Returns a text frame of a client, masked with zeros.

@@ -46,12 +46,21 @@ async fn state_where(socket: &mut Socket, is_it: impl Fn(&Value) -> bool) -> Val
     }
 }
 
+/// The members' clocks are compared some time after the start.
+fn without_clocks(mut state: Value) -> Value {
+    for member in state["members"].as_array_mut().unwrap() {
+        member.as_object_mut().unwrap().remove("clockOffsetSeconds");
+    }
+    state
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_subscription_sends_the_state_of_the_cluster_at_once_and_after_changes() {
     let servers = Servers::start().await;
     let mut first = subscribe(&servers, 2).await;
-    let state = state_where(&mut first, |_| true).await;
-    assert_eq!(state, servers.call(2, "cluster_status", json!([])).await);
+    let state = without_clocks(state_where(&mut first, |_| true).await);
+    let status = servers.call(2, "cluster_status", json!([])).await;
+    assert_eq!(state, without_clocks(status));
     assert_eq!(
         (&state["canWrite"], &state["reason"]),
         (&json!(true), &Value::Null)
@@ -59,7 +68,8 @@ async fn a_subscription_sends_the_state_of_the_cluster_at_once_and_after_changes
     assert_eq!(state["faults"], Value::Null, "none are allowed");
     // A later subscriber also gets the state at once.
     let mut second = subscribe(&servers, 2).await;
-    assert_eq!(state_where(&mut second, |_| true).await, state);
+    let later = state_where(&mut second, |_| true).await;
+    assert_eq!(without_clocks(later), state);
     servers.call(1, "evm_mine", json!([])).await;
     for socket in [&mut first, &mut second] {
         state_where(socket, |state| state["head"]["number"] == 1).await;
