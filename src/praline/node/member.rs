@@ -23,8 +23,9 @@ use tokio::sync::{broadcast, oneshot};
 
 /// The number of events by which a subscriber may lag.
 pub(super) const EVENTS_MAX: usize = 16_384;
-/// The time limit for a transfer of the leadership, which usually takes some milliseconds.
-const TRANSFER_LIMIT: Duration = Duration::from_millis(300);
+/// The bounds of the time limit for a transfer of the leadership, which usually takes some milliseconds.
+const TRANSFER_LIMIT_MIN: Duration = Duration::from_millis(300);
+const TRANSFER_LIMIT_MAX: Duration = Duration::from_secs(1);
 
 /// The events for clients of a cluster with fault injection.
 pub(super) type ShownEvents = Arc<OnceLock<Arc<LaggingEvents>>>;
@@ -228,10 +229,11 @@ impl Member {
     }
 
     /// Transfers the leadership, if this member has it, which saves the others an election timeout. The call must
-    /// precede [`Member::stop`].
-    pub async fn transfer_leadership(&self) {
+    /// precede [`Member::stop`]. A longer timeout means a slower network, and more to lose.
+    pub async fn transfer_leadership(&self, election_timeout: Duration) {
+        let limit = election_timeout.clamp(TRANSFER_LIMIT_MIN, TRANSFER_LIMIT_MAX);
         let transfer = self.consensus.transfer_leadership(None);
-        match tokio::time::timeout(TRANSFER_LIMIT, transfer).await {
+        match tokio::time::timeout(limit, transfer).await {
             Ok(Ok(_) | Err(MembershipError::NotLeader { .. } | MembershipError::LastVoter(_)))
             | Err(_) => {}
             Ok(Err(error)) => tracing::info!("cannot transfer the leadership: {error}"),

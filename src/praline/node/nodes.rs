@@ -430,7 +430,8 @@ impl Nodes {
     pub(crate) async fn finish_calls(&mut self) {
         self.observers.drain(..).for_each(|task| task.abort());
         if let [member] = self.members.as_slice() {
-            member.transfer_leadership().await;
+            let timeout = Duration::from_millis(self.config().timing.election_timeout_min_ms);
+            member.transfer_leadership(timeout).await;
         }
         join_all(self.members.iter_mut().map(Member::finish_calls)).await;
     }
