@@ -26,13 +26,13 @@ pub fn start_tracing(printer: &Printer, verbosity: u8) {
 }
 
 /// Returns the filter for `-v`, `-vv`, … openraft's `raft_inner` only repeats the errors that it returns, also those
-/// of calls that meet an orderly stop. The only error of its heartbeats is such a stop.
+/// of calls that meet an orderly stop. Its other errors are such stops too, or end the member, which then says why.
 fn default_directives(verbosity: u8) -> &'static str {
     match verbosity {
         1 => "warn,praline=info,openraft::raft::raft_inner=off",
         2 => "info,praline=debug",
         // Higher levels print traces, which log lines should not interrupt.
-        _ => "error,praline=warn,openraft::raft::raft_inner=off,openraft::core::heartbeat=off",
+        _ => "error,praline=warn,openraft=off",
     }
 }
 
