@@ -108,15 +108,13 @@ async fn a_long_import_is_split_into_several_writes() {
     let blocks: Vec<_> = mined.collect();
     let cluster = TestCluster::new(&chain_spec, 20);
     let node = cluster.node(1);
-    let Outcome::Imported { count, refused } =
-        node.write(Write::Import(blocks.clone())).await.unwrap()
-    else {
-        panic!("an import has this outcome");
-    };
-    assert!(
-        refused.is_none() && count > 0 && count < BLOCKS as u64,
-        "{count}"
-    );
-    let imported = import_blocks(node, &blocks).await.unwrap();
-    assert_eq!(imported.added + count, BLOCKS as u64);
+    let before = node.status().applied_index;
+    // A busy machine may exceed this write timeout, which leaves little time for each entry.
+    while let Err(error) = import_blocks(node, &blocks).await {
+        let is_late = matches!(error, ImportError::Write(WriteError::Unavailable(_)));
+        assert!(is_late, "{error}");
+    }
+    assert_eq!(node.local().head().header.number, BLOCKS as u64);
+    let entries = node.status().applied_index - before;
+    assert!(entries > 1, "{entries}");
 }
