@@ -18,8 +18,8 @@ async fn an_unused_chain_sleeps_mines_what_it_has_missed_and_expires() {
     );
     for options in [
         json!({"name": "timed", "blockTime": 0.2}),
-        json!({"name": "used", "ttl": 3}),
-        json!({"name": "unused", "ttl": 3}),
+        json!({"name": "used", "ttl": 6}),
+        json!({"name": "unused", "ttl": 6}),
     ] {
         follower.ask("chain_create", json!([options])).await;
     }
@@ -31,6 +31,8 @@ async fn an_unused_chain_sleeps_mines_what_it_has_missed_and_expires() {
             .to_string()
             .contains("cluster.chains_max")
     );
+    let mut timed = at(follower.rpc, "/chain/timed").await;
+    assert!(eventually(async || height(&mut timed).await > 0).await);
     let mut used = at(follower.rpc, "/chain/used").await;
     let mut slept_at = Value::Null;
     let is_over = eventually(async || {
@@ -46,7 +48,6 @@ async fn an_unused_chain_sleeps_mines_what_it_has_missed_and_expires() {
         status(&mut at(follower.rpc, "/chain/unused").await).await,
         404
     );
-    let mut timed = at(follower.rpc, "/chain/timed").await;
     let (newest, first) = (
         timed
             .ask("eth_getBlockByNumber", json!(["latest", false]))

@@ -176,12 +176,21 @@ async fn a_call_that_is_not_polled_takes_no_permit() {
         connection(&workers, Group::Local, 1),
         connection(&workers, Group::Local, 1),
     );
+    // No work ends before each call has had its only poll.
+    let polled = Arc::new(std::sync::OnceLock::new());
     let mut asleep: Vec<_> = [&first, &second, &first, &second]
-        .map(|share| Box::pin(workers.run(share, &NEVER_CANCELLED, || Ok(vec![0; 1000]))))
+        .map(|share| {
+            let polled = Arc::clone(&polled);
+            Box::pin(workers.run(share, &NEVER_CANCELLED, move || {
+                polled.wait();
+                Ok(vec![0; 1000])
+            }))
+        })
         .into();
     for call in &mut asleep {
         assert!(call.as_mut().now_or_never().is_none());
     }
+    polled.set(()).unwrap();
     for _ in 0..10 {
         let share = connection(&workers, Group::Local, 2);
         let other = workers.run(&share, &NEVER_CANCELLED, || Ok(7));
