@@ -1,4 +1,4 @@
-// The public paths and shapes of `praline_chain` at e1c40187. Written by generate.py.
+// The public paths and shapes of `praline_chain` at b47044ed. Written by generate.py.
 
 const _: () = {
     use praline_chain::{AdvancedChain, Applied, ApplyError, BlockRules, BuiltBlock, Chain, ChainPoint, CheckpointError,
@@ -12,20 +12,20 @@ const _: () = {
     fields!(BuiltBlock: { block, state, diff, evicted, too_slow, exceeding, missing_facts, timestamp_named, imported,
         console_callers });
     items!(BuiltBlock: proposal);
-    items!(Chain: accounts has_account can_send may_send signing_key open_key compiled_codes network_of_code
-        build_payload wanted_block_rules stays_free next_rules build_block build_block_within build_block_if_ready
-        build_block_of next_header next_base_fee default_gas_price suggested_tip next_blob_base_fee giving_up chaos_urls
-        due_chaos blocks_until_chaos without_chaos rewound earlier empty_blocks_room safe_number finalized_number
-        first_kept_block due_pruning reverts_to_pruned check_kept clear_next_block rollback_target rolled_back real_time
-        shares_seconds clock_lead next_timestamp mining_timestamp timestamp_after check_room past_end check_timestamp
-        resolve_cheat check_cheat check_room_for check_extension apply_envelope check_load state_at_start_of
-        lacks_replay replay_block fork fork_record configured_spec collecting ancestor_hash usable_gas_limit first_facts
-        missing_of check_facts import_new_block import_block for_pool mocked_addresses pending queued newly_executable
-        empty_blocks_for_pool blocks_to_next_transaction check_automine_fees lowered_fee_for obstacle_of instance_id
-        unshared_instance random_accounts apply apply_with apply_built take_over advance set_log_position share_state
-        skip append_block nonce restore footprint startup is_new is_claimed_by check_start funding tokens fork_configs
-        genesis spec genesis_hash head recent_hash state pool settings sessions kv_entry kv_len kv_bytes last_entry
-        version position);
+    items!(Chain: build_payload wanted_block_rules stays_free state_at_start_of next_rules build_block
+        build_block_within build_block_if_ready build_block_of next_header next_base_fee default_gas_price suggested_tip
+        next_blob_base_fee giving_up chaos_urls due_chaos blocks_until_chaos without_chaos rewound earlier
+        empty_blocks_room safe_number finalized_number recent_jump first_kept_block due_pruning reverts_to_pruned
+        check_kept clear_next_block rollback_target rolled_back real_time shares_seconds clock_lead next_timestamp
+        mining_timestamp timestamp_after check_room past_end check_timestamp resolve_cheat check_cheat check_room_for
+        check_extension apply_envelope compiled_codes network_of_code check_load lacks_replay replay_block fork
+        fork_record configured_spec collecting ancestor_hash usable_gas_limit first_facts missing_of check_facts
+        fork_configs import_new_block import_block accounts has_account can_send may_send signing_key open_key
+        mocked_addresses pending queued newly_executable for_pool empty_blocks_for_pool blocks_to_next_transaction
+        check_automine_fees lowered_fee_for obstacle_of instance_id unshared_instance random_accounts apply apply_with
+        apply_built take_over advance set_log_position share_state skip append_block nonce restore footprint startup
+        is_new is_claimed_by check_start funding tokens genesis spec genesis_hash head recent_hash state pool settings
+        sessions kv_entry kv_len kv_bytes last_entry version position);
     fields!(ChainPoint: { index, position });
     variants!(CheckpointError: Malformed(_), Format(_), OtherChain { stored, configured }, Store(_));
     fields!(CheckpointSummary: { genesis, head, version, fork_number });
@@ -77,7 +77,7 @@ const _: () = { use praline_chain::accounts::keyring::{ADDED_MAX, FOREVER, Keyri
 const _: () = {
     use praline_chain::appendix::{Appendix};
     fields!(Appendix: { separate_snapshots, block_rules, random_accounts, instance, .. });
-    items!(Appendix: is_needed_by);
+    items!(Appendix: is_needed_by lacks_transactions);
 };
 const _: () = {
     use praline_chain::appendix::identity::{Identity, Instance, RandomAccounts};
@@ -88,13 +88,14 @@ const _: () = {
 };
 const _: () = {
     use praline_chain::archive::{Archive, ArchiveSnapshot, BRANCH_KEPT_BLOCKS, Batch, Checkpoint, CodeWatcher,
-        ContractsChange, Entries, Entry, Horizon, KeyRange, MAX_FLUSH_DELAY, MAX_PENDING_BYTES, MemoryStore, Order,
-        Pruned, REMEMBERED_BYTES_MAX, RememberedSize, Removal, RemovedBlocks, Retention, RevertPoint, StateChanges,
-        Store, StoreError, StoreSnapshot, Table, Visit};
+        ContractsChange, Entries, Entry, Horizon, KeyRange, MAX_FLUSH_DELAY, MAX_PENDING_BYTES, MemoryStore, Nest,
+        NestedStore, Order, Pruned, REMEMBERED_BYTES_MAX, RememberedSize, Removal, RemovedBlocks, Retention,
+        RevertPoint, StateChanges, Store, StoreError, StoreSnapshot, Table, UnusedCodes, Visit};
     items!(Archive: block_by_number last_version block_by_hash log_index transaction blob_carrier branch pinned
         is_branch branch_bytes recent_state state_at rewind changed_between horizon load watch_codes remembered_size
         remembered_hash remembered_contract remembered_source check_contracts change_contracts sweep swept_snapshot
-        add_traces new append pending_block pending_bytes flush_if_due flush snapshot);
+        add_traces new append is_reverted_since is_pruned_since pending_block pending_bytes flush_if_due flush
+        snapshot);
     items!(ArchiveSnapshot: backup_chunks canonical_chunks chunks peer_chunks checkpoint whole_checkpoint);
     items!(Batch: put delete remove_above removals changes);
     impl<Base: Checkpoint> Checkpoint for Stub<Base> {
@@ -102,7 +103,9 @@ const _: () = {
     }
     provided!(Checkpoint: encode_without_parts write_parts retention);
     variants!(ContractsChange: Remember { sources, contracts }, Forget; _);
-    items!(Horizon: first_block first_state_block hides check_blocks check_state);
+    items!(Horizon: first_block first_transaction_block check_whole first_state_block hides check_blocks check_state);
+    items!(Nest: store end);
+    items!(NestedStore: bytes checkpoint close is_closed clear);
     variants!(Order: Ascending, Descending);
     fields!(Pruned: { first_block, .. });
     fields!(RememberedSize: { generation, contracts, bytes, .. });
@@ -114,6 +117,7 @@ const _: () = {
         fn recent_hash(&self, _: u64) -> alloy::primitives::B256 { loop {} }
         fn forked_at(&self) -> Option<u64> { loop {} }
     }
+    provided!(Retention: newest);
     fields!(RevertPoint: { block_number, version });
     fields!(StateChanges: { version, revert, diffs, blocks, log_index, aliases, facts, console_callers });
     impl<Base: Store> Store for Stub<Base> {
@@ -137,6 +141,7 @@ const _: () = {
     variants!(Table: Blocks, BlockNumbers, Transactions, Blooms, Accounts, Slots, Codes, AccountHistory, SlotHistory,
         Changes, Meta, Blobs, LogIndexes, Facts);
     items!(Table: COUNT ALL PRIMARY name);
+    items!(UnusedCodes: is_due search);
 };
 const _: () = {
     use praline_chain::archive::audit::{AuditError, audit_block, audit_reads, audit_states, same_block};
@@ -165,6 +170,16 @@ const _: () = {
 const _: () = {
     use praline_chain::cancel::{CancelFlag, NEVER_CANCELLED};
     items!(CancelFlag: new cancel is_cancelled within limits);
+};
+const _: () = {
+    use praline_chain::catalogue::{Catalogue, CatalogueChange, Listing, MAIN, NAME_BYTES_MAX, Recipe, Scope,
+        check_name};
+    items!(Catalogue: iter get find scope read);
+    variants!(CatalogueChange: Create { number, listing, count_max }, Publish(_, _), Renew(_), Delete(_), Token(_, _));
+    fields!(Listing: { name, is_published, recipe, timestamp, ttl_ms, expires_at_ms });
+    items!(Listing: spec);
+    fields!(Recipe: { network, block, from, chain_id, hardfork, interval_ms });
+    items!(Scope: new patterns contains);
 };
 const _: () = {
     use praline_chain::chaos::{ChaosStep, Draw, Due, Refusal, Reorg, Reorgs, UrlId, identity};
@@ -206,9 +221,11 @@ const _: () = {
     items!(Entry: encode decode);
     fields!(EntryInfo: { index, term, hash, created_at_ms });
     fields!(Envelope: { entry, extension });
-    items!(Envelope: encode decode contracts_in is_long);
+    items!(Envelope: encode decode contracts_in notice_in is_long);
     variants!(Extension: AccountCheats(_), SeparateSnapshots, DropSnapshots { first, last }, SetBlockRules(_), Prune {
-        first_block, first_state_block }, Identity(_), Traces(_), Reorg(_), Chaos(_), Contracts(_), Mocks(_); _);
+        first_block, first_state_block }, Identity(_), Traces(_), Reorg(_), Chaos(_), Contracts(_), Mocks(_),
+        PruneTransactions { first_block }, EarlierHashes { first_block, hashes }, FreeCodes(_), Notice(_),
+        KeepOutcomes(_), Catalogue(_), Refresh(_); _);
     variants!(Outcome: Done, Transaction(_), Mined { first, last }, Imported { count, refused }, Snapshot(_), Flag(_),
         Seconds(_), Removed(_), KvPut { index });
     variants!(Permission: Impersonation, Passphrase(_));
@@ -241,7 +258,7 @@ const _: () = {
     use praline_chain::dump::{Dump, DumpError, FACTS_FORMAT, FORMAT, FactsFile, Options, write, write_traced,
         write_with};
     items!(Dump: blocks accounts head steps steps_for height_without_blocks traces_for warnings parse fork is_standalone
-        first_header fork_flags first_kept_block needs_own_fork);
+        first_header fork_flags first_kept_block earlier_hashes lost_transactions needs_own_fork);
     variants!(DumpError: Json(_), Malformed(_), Store(_), Write(_), Changed);
     fields!(Options: { historical_states, fork_flags });
 };
@@ -297,7 +314,7 @@ const _: () = {
 const _: () = {
     use praline_chain::evm::trace::{CallTracerOptions, Erc7562Options, FlatCallTracerOptions, PrestateTracerOptions,
         RecordedBlock, Stopwatch, StructLogForm, StructLogOptions, TraceError, TraceLimits, TraceMemory, TracedBlock,
-        TracedCall, TracerOptions, trace_block, trace_call, trace_transaction};
+        TracedCall, TracerOptions, trace_block, trace_call, trace_transaction, write_traced};
     fields!(CallTracerOptions: { only_top_call, with_log, with_positions });
     fields!(Erc7562Options: { with_log, ignored });
     fields!(FlatCallTracerOptions: { convert_parity_errors, include_precompiles });
@@ -348,7 +365,8 @@ const _: () = { use praline_chain::evm::trace::parity::{TraceTypes, block_traces
     replay_transaction, transaction_traces}; };
 const _: () = {
     use praline_chain::evm::trace::paths::{Frame, Jump, Position, of_call, of_transaction, of_transactions};
-    fields!(Frame: { parent, address, code, input, is_delegated, has_succeeded, revert_data, gas, jumps, last_pc, .. });
+    fields!(Frame: { parent, address, created, code, input, is_delegated, has_succeeded, revert_data, gas, jumps,
+        last_pc, .. });
     items!(Frame: stretches);
     fields!(Jump: { from, to, gas });
 };
@@ -378,6 +396,7 @@ const _: () = {
         fn event(&self, _: alloy::primitives::Address, _: &alloy::primitives::LogData) -> Option<(String, Vec<(String,
             String)>)> { loop {} }
     }
+    provided!(TreeNames: is_mocked);
     fields!(TreeStyle: { colored, storage });
 };
 const _: () = {
@@ -406,7 +425,7 @@ const _: () = {
         fn state(&self, _: &praline_chain::state::State, _: u64, _: u64) -> Result<praline_chain::state::State,
             praline_chain::archive::StoreError> { loop {} }
     }
-    provided!(History: horizon block_hash snapshot_block snapshot_state keeps_snapshot);
+    provided!(History: horizon block_hash snapshot_block snapshot_state changed keeps_snapshot);
 };
 const _: () = {
     use praline_chain::import::{BLOCK_RLP_BYTES_MAX, BadBlock, DecodeError, ImportedBlock, RawBlock};
@@ -445,7 +464,8 @@ const _: () = {
 };
 const _: () = { use praline_chain::load::{AccountChange, LoadPart, LoadStep, PART_BYTES, STEP_BYTES_MAX, parts}; };
 const _: () = {
-    use praline_chain::mocks::{MOCKS_MAX, MOCK_BYTES_MAX, Mock, MockChange, holder_behind, is_holder, unmocked_code};
+    use praline_chain::mocks::{MOCKS_MAX, MOCK_BYTES_MAX, Mock, MockChange, holder_behind, is_holder, mock_of, mocks_at,
+        unmocked_code};
     fields!(Mock: { prefix, output, reverts });
     variants!(MockChange: Set(_, _), Clear(_); _);
 };
@@ -468,18 +488,27 @@ const _: () = {
     fields!(Rules<'_>: { spec, forks, chain_id, block_gas_limit, min_gas_price });
 };
 const _: () = {
-    use praline_chain::pruning::{HistoryOptions, KeepHistory, Window, WindowError};
-    fields!(HistoryOptions: { keep, of_anvil, is_new_chain, .. });
+    use praline_chain::pruning::{HistoryOptions, Jump, KeepHistory, Window, WindowError};
+    fields!(HistoryOptions: { keep, wait_seconds, of_anvil, is_new_chain, .. });
     items!(HistoryOptions: kept ignores_anvil);
-    fields!(KeepHistory: { blocks, states, .. });
+    fields!(Jump: { block, from, seconds, .. });
+    fields!(KeepHistory: { blocks, states, transactions, wait_seconds, .. });
     items!(KeepHistory: new);
     variants!(Window: Blocks(_), Seconds(_); _);
+};
+const _: () = {
+    use praline_chain::refresh::{Conflict, Field, Refresh, Refreshed};
+    fields!(Conflict: { address, field, before, network, kept });
+    variants!(Field: Balance, Nonce, Code, Slot(_));
+    fields!(Refresh: { base, facts });
+    fields!(Refreshed: { from_block, to_block, accounts, slots, blocks, transactions, conflicts });
 };
 const _: () = { use praline_chain::rejection::{BadBlock, Rejection}; };
 const _: () = {
     use praline_chain::session::{Anchor, SESSIONS_MAX, Session, Sessions};
     fields!(Session: { outcome, complete });
-    items!(Sessions: read get outcome newest anchor has_all_since requests lacks_newest_of put to_list from_list);
+    items!(Sessions: read get outcome newest anchor has_all_since age worth_keeping requests lacks_newest_of put to_list
+        from_list);
 };
 const _: () = {
     use praline_chain::settings::{Settings};
@@ -525,7 +554,7 @@ const _: () = {
     items!(Hardfork: ALL name LATEST is_by_time);
     variants!(Instamine: Eager, Strict);
     fields!(LocalOptions: { shares_seconds, genesis_source, history, measures, .. });
-    fields!(Measures: { coverage, include, gas_report, .. });
+    fields!(Measures: { coverage, include, exclude, gas_report, .. });
     fields!(MiningMode: { automine, interval_ms, instamine });
     variants!(Order: Fees, Fifo);
     fields!(UnknownHardfork: (_));
@@ -592,9 +621,10 @@ const _: () = {
 const _: () = {
     use praline_chain::view::{BlockAndState, View, ViewError};
     fields!(BlockAndState: { block, state, pending });
-    items!(View: new cancelled_by cancel_flag chain archive first_block first_state_block number_of block
-        block_and_state block_and_base block_and_whole_state transaction state_before whole_state_after rooted_state
-        whole_state_before modified_accounts total_difficulty next_rules next_transaction_base build_pending);
+    items!(View: new cancelled_by cancel_flag chain archive first_transaction_block first_block first_state_block
+        number_of block block_and_state block_and_base block_and_whole_state transaction state_before whole_state_after
+        rooted_state whole_state_before modified_accounts total_difficulty next_rules next_transaction_base
+        build_pending);
     variants!(ViewError: HeaderNotFound, NotCanonical, Cancelled, Store(_), State(_), Execution(_));
 };
 const _: () = {

@@ -1,4 +1,4 @@
-// The public paths and shapes of `praline_consensus` at e1c40187. Written by generate.py.
+// The public paths and shapes of `praline_consensus` at b47044ed. Written by generate.py.
 
 const _: () = {
     use praline_consensus::{Answer, Application, ApplicationError, AppliedState, BACKUP_SUPERSEDED, CheckpointWork,
@@ -50,7 +50,7 @@ const _: () = {
     items!(MemberChange: gerund);
     fields!(MemberProgress: { member, voter, matched });
     fields!(Membership: { members, voters, index });
-    items!(Membership: named name no_majority);
+    items!(Membership: precedes named name no_majority);
     variants!(MembershipError: NotLeader { leader }, NoMajority { change, voters, needed, up, down }, WouldStop {
         change, voters, needed, up, down }, LastVoter(_), Unknown { name, names }, Taken { what, value, by }, Name(_),
         Unreachable { address, other, theirs }, TooMany, Voter(_), Learner(_), Down { name, address }, Behind { name,
@@ -65,6 +65,7 @@ const _: () = {
             {} }
         fn reachable(&self, _: praline_types::MemberId) -> bool { loop {} }
     }
+    provided!(PeerCalls: is_stopped);
     variants!(PeerError: Unreachable(_), Lost(_), TimedOut(_, _), Overloaded(_), Refused(_), TooLarge { bytes,
         limit_bytes });
     items!(PeerError: may_have_happened);
@@ -99,7 +100,7 @@ const _: () = {
         fn serve(&self, _: praline_consensus::MessageKind, _: Option<std::sync::Arc<dyn
             praline_consensus::PeerService>>) { loop {} }
     }
-    provided!(Transport: connect_members);
+    provided!(Transport: is_stopped connect_members);
     variants!(Waiting: Members { missing }, Voters { missing, needed, are_empty }, Majority { missing, needed });
 };
 const _: () = { use praline_consensus::{fuzz_messages}; };

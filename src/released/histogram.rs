@@ -1,4 +1,4 @@
-// The public paths and shapes of `base2histogram` at e1c40187. Written by generate.py.
+// The public paths and shapes of `base2histogram` at b47044ed. Written by generate.py.
 
 const _: () = {
     use base2histogram::{AsciiChart, Histogram, PercentileStats};

@@ -1,29 +1,34 @@
-// The public paths and shapes of `praline` at e1c40187. Written by generate.py.
+// The public paths and shapes of `praline` at b47044ed. Written by generate.py.
 
 const _: () = {
     use praline::{Branch, Builder, Cluster, DevAccount, Error, Node, jsonrpsee};
-    items!(Branch: name http_url ws_url client branch reset);
+    items!(Branch: name http_url ws_url chain_url client branch reset);
     items!(Builder: nodes port coverage gas_report spawn);
-    items!(Cluster: branch builder nodes node leader kill restart partition heal stop);
+    items!(Cluster: branch branch_chains builder nodes node leader kill restart partition heal stop);
     variants!(Error: Config(_), Node(_), Call(_), NoSuchNode { index, count }, NoLeader, Refused(_); _);
-    items!(Node: branch name http_url ws_url accounts client rpc_module is_running);
+    items!(Node: branch name http_url ws_url chain_url accounts client rpc_module is_running);
 };
 const _: () = {
-    use praline::api::{ClusterApiClient, CoverageApiClient, CoverageOptions, Disk, FunctionGas, GasReportOptions, Head,
-        Identity, Member, MockApiClient, NewMember, Note, Report, Sources, Status};
+    use praline::api::{ChainApiClient, ChainInfo, ChainOptions, ClusterApiClient, CoverageApiClient, CoverageOptions,
+        CreatedChain, Disk, FunctionGas, GasReportOptions, Head, Identity, Member, MockApiClient, NewMember, Note,
+        Report, Sources, Status};
+    fields!(ChainInfo: { name, url, chain_id, network, fork_block, block_number, bytes, expires_at, configured, asleep,
+        .. });
+    items!(ChainOptions: chain_id block_time ttl);
     items!(CoverageOptions: reset include);
+    fields!(CreatedChain: { name, url, chain_id, .. });
     fields!(Disk: { used_bytes, free_bytes, is_low, .. });
     fields!(FunctionGas: { contract, function, calls, min, median, max, .. });
     items!(GasReportOptions: reset);
     fields!(Head: { number, hash });
-    fields!(Identity: { cluster_id, founders, genesis_timestamp, first_rules, .. });
+    fields!(Identity: { cluster_id, founders, genesis_timestamp, first_rules, config, .. });
     fields!(Member: { id, name, public_key, role, reachable, peer_address, rpc_address, .. });
     fields!(NewMember: { name, public_key, peer, rpc });
     fields!(Note: { value, index, term, .. });
     fields!(Report: { applied, unreachable, .. });
     variants!(Sources: Dependencies, Tests, Scripts; _);
     fields!(Status: { node, role, leader, term, commit_index, applied_index, head, members, reason, disk, first_block,
-        branches, snapshots, .. });
+        branches, snapshots, isolated, warnings, .. });
 };
 const _: () = {
     use praline::browser::{BrowserError, BuiltError, RunBrowser, run_browser};
@@ -127,9 +132,9 @@ const _: () = { use praline::cli::{main}; };
 const _: () = {
     use praline::config::{BUILTIN_CONFIG, ClusterConfig, ColorChoice, ConfigError, DEFAULT_CONFIG_PATH, DisplayConfig,
         Ether, FilesConfig, ForkConfig, GenesisTime, MEMBERS_MAX, MemberConfig, Place, Problem, ProcessConfig, Reads,
-        Resumed, SEPARATE_GENESIS_TIMESTAMP, SecretSource, ServerConfig, Settings, StorageConfig, Timing, Wallet,
-        append_private, create_private, open_private, parse_public_key, parse_secret_key, public_key_of, read_key_file,
-        sync_name, write_key_file};
+        Resumed, SEPARATE_GENESIS_TIMESTAMP, SecretSource, Settings, StorageConfig, Timing, Wallet, append_private,
+        create_private, open_private, parse_public_key, parse_secret_key, public_key_of, read_key_file, sync_name,
+        write_key_file};
     fields!(ClusterConfig: { file, members, founders, first_rules, chain, resumed, genesis_time, wallet, timing,
         bootstrap_majority, reads, fork, server, peer_host, storage, files, display, process });
     items!(ClusterConfig: secret_key listen_from run_natively set_relay_port set_members load parse generate member
@@ -301,9 +306,9 @@ const _: () = { use praline::replica::log::{LogStatus, PeerFailure, ReplicatedLo
 const _: () = { use praline::replica::testing::{Fault, TestCluster, TestEnvironment}; };
 const _: () = { use praline::replica::upstream::{ForkTarget, Portion, Upstream, UpstreamError}; };
 const _: () = { use praline::rpc::{Allowed, Anonymous, CallGas, ClusterIdentity, ContractNames, EmbeddedRpc,
-    ErrorProfile, Failures, Host, Like, Limits, Listen, Notifications, OnRequest, PageFile, Persona, Print, RequestLog,
-    Restart, RestartMember, RpcConfig, RpcServer, ServerConfig, Traces, Trees, UNAUTHORIZED, failure_reason,
-    method_names, page_files, parse_host, serve}; };
+    ErrorProfile, Failures, Host, Like, Listen, Notifications, OnRequest, PageFile, Persona, Print, RequestLog, Restart,
+    RestartMember, RpcConfig, RpcServer, Traces, Trees, UNAUTHORIZED, failure_reason, method_names, page_files,
+    parse_host, serve}; };
 const _: () = { use praline::rpc::{fuzz_body}; };
 const _: () = { use praline::rpc::chaos::{Dialect, Fault, PastHead, Profile}; };
 const _: () = {

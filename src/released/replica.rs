@@ -1,4 +1,4 @@
-// The public paths and shapes of `praline_replica` at e1c40187. Written by generate.py.
+// The public paths and shapes of `praline_replica` at b47044ed. Written by generate.py.
 
 const _: () = {
     use praline_replica::{Applier, CertificateError, EventHook, EventSink, MINE_COUNT_MAX, MembersChange, Prepared,
@@ -9,7 +9,7 @@ const _: () = {
     items!(Prepared: applier applied_state stored_index chain start);
     items!(RaftLog<praline_net::Tokio>: new);
     variants!(Reads: Linearizable, Local);
-    items!(Replica: serve_peer has_pending_writes set_key set_key_and_upstream set_upstream set_after_reset
+    items!(Replica: run_chains serve_peer has_pending_writes set_key set_key_and_upstream set_upstream set_after_reset
         set_keep_history join set_outage set_filling);
     fields!(ReplicaConfig: { id, members, timeout_ms, reads, limits });
     items!(ReplicaConfig: located);
@@ -31,8 +31,9 @@ const _: () = {
             Result<praline_types::MemberId, praline_consensus::MembershipError>> { loop {} }
         fn now_ms(&self) -> u64 { loop {} }
     }
-    provided!(Backend: write_extension cluster_id certificate fetch_facts fork call_upstream set_upstream_url
-        add_chaos_url upstream branch_point after_each_event observe ask_observer);
+    provided!(Backend: write_extension write_once cluster_id certificate fetch_facts fork call_upstream set_upstream_url
+        add_chaos_url upstream branch_point after_each_event observe ask_observer kept_history peers chains refresh
+        warnings);
     variants!(ChainEvent: Block(_), Removed(_), Transaction(_), Entry(_), Console(_), Diverged(_), Replaced);
     fields!(ClusterStatus: { node, name, role, votes, leader, term, commit_index, applied_index, blocked, members });
     variants!(ReadError: Unavailable(_));
@@ -64,7 +65,7 @@ const _: () = {
 };
 const _: () = {
     use praline_replica::backup::{BackupError, BackupHasher, BackupReader, FILE_BEGINNING, Manifest, backup,
-        backup_of_cluster, public_rules, stored_chain};
+        backup_of_cluster, public_rules, stored_chain, stored_named_chain};
     variants!(BackupError: Empty, NotABackup, Truncated, Changed { found, written }, Malformed(_), Chain(_), Store(_),
         Start(_), Io(_));
     items!(BackupHasher: update finish);
@@ -86,6 +87,19 @@ const _: () = {
     fields!(MemberSignature: { public_key, signature });
     fields!(Statement: { cluster_id, index, block_number, block_hash, state_root });
     items!(Statement: to_bytes is_signed);
+};
+const _: () = {
+    use praline_replica::chains::{ChainError, ChainHost, ChainSettings, ChainSummary, Chains, NamedChain, NewChain};
+    variants!(ChainError: Unknown(_), Pending(_), Refused(_), Damaged(_, _), Write(_));
+    impl<Base: ChainHost> ChainHost for Stub<Base> {
+        fn opened(&self, _: &std::sync::Arc<praline_replica::chains::NamedChain>) { loop {} }
+        fn closed(&self, _: &praline_replica::chains::NamedChain) { loop {} }
+    }
+    fields!(ChainSettings: { networks, configured, count_max, bytes_max, idle_ms, ttl_ms });
+    fields!(ChainSummary: { listing, chain_id, fork_block, head, bytes, is_configured, is_asleep });
+    items!(Chains: exists create serve open find names summary delete branch_points);
+    items!(NamedChain: name number replica send_events_to touch);
+    fields!(NewChain: { name, recipe, ttl_ms, copied });
 };
 const _: () = {
     use praline_replica::chaos::{ChaosUrl};
@@ -151,7 +165,7 @@ const _: () = {
             loop {} }
         fn reachable(&self, _: praline_types::MemberId) -> bool { loop {} }
     }
-    provided!(ReplicatedLog: check_room waiting cluster_id stop change_members older_members members_before);
+    provided!(ReplicatedLog: check_room waiting cluster_id stop change_members older_members members_before is_stopped);
 };
 const _: () = {
     use praline_replica::observer::{Mined, Observer};
@@ -160,6 +174,19 @@ const _: () = {
         fn mined(&self, _: praline_replica::observer::Mined) { loop {} }
         fn respond(self: std::sync::Arc<Self>, _: String) -> futures::future::BoxFuture<'static, String> { loop {} }
     }
+};
+const _: () = {
+    use praline_replica::peers::{Isolation, Listener, Peer, Peers};
+    fields!(Isolation: { reason, is_partition, .. });
+    impl<Base: Listener> Listener for Stub<Base> {
+        fn applied(&self, _: praline_types::LogIndex, _: &[praline_replica::api::ChainEvent], _: Option<&[u8]>) { loop
+            {} }
+        fn replaced(&self, _: praline_types::LogIndex) { loop {} }
+        fn respond(self: std::sync::Arc<Self>, _: alloy::primitives::Bytes) -> futures::future::BoxFuture<'static,
+            alloy::primitives::Bytes> { loop {} }
+    }
+    fields!(Peer: { id, name, responds, is_older, .. });
+    items!(Peers: own applied all isolation has_contact clock_offset_ms listen ask);
 };
 const _: () = {
     use praline_replica::testing::{Fault, TestCluster, TestEnvironment};

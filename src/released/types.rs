@@ -1,4 +1,4 @@
-// The public paths and shapes of `praline_types` at e1c40187. Written by generate.py.
+// The public paths and shapes of `praline_types` at b47044ed. Written by generate.py.
 
 const _: () = {
     use praline_types::{ByteBudget, LogIndex, LogPosition, Member, MemberId, MemberStatus, Payload, PublicKey,
@@ -17,7 +17,9 @@ const _: () = {
     items!(Role: name);
 };
 const _: () = {
-    use praline_types::failpoint::{Failpoint, is_enabled};
+    use praline_types::failpoint::{ChainFailpoint, Failpoint, is_enabled};
+    variants!(ChainFailpoint: FlushedLate, OpenAfterSnapshot, OpenAfterDeletion; _);
+    items!(ChainFailpoint: is_enabled is_enabled);
     variants!(Failpoint: VoteNotSynced, AnsweredBeforeSync, CorruptionTruncated, CheckpointNotFlushed,
         CheckpointWithoutRequests, SnapshotLeavesOldHead, VotesAfterDataLoss, FollowsAfterDataLoss, VoterSetsMerged,
         RecoveryNotMarked, RecoveryNotSynced, ReadWithoutReadIndex, LeaseNotChecked, RetryNotDeduplicated,
@@ -31,3 +33,7 @@ const _: () = {
 const _: () = { use praline_types::failpoint::{run_with}; };
 const _: () = { use praline_types::task::{BlockingRunner, block_in_place, block_in_place_if, panic_message,
     set_blocking_runner, yield_now}; };
+const _: () = {
+    use praline_types::volatile::{Volatile, is_volatile};
+    items!(Volatile: new);
+};
