@@ -18,7 +18,7 @@ pub use praline_chain_core::{
 };
 
 #[doc(hidden)]
-pub use praline_chain_core::{catalogue, refresh};
+pub use praline_chain_core::{catalogue, policy, refresh};
 
 #[cfg(feature = "disk")]
 pub use praline_chain_core::disk;

@@ -311,6 +311,10 @@ pub struct Identity {
     /// The node's access rules and pruning, by their keys in a config; `null`: not set. Only an admin gets them.
     #[serde(default)]
     pub config: std::collections::BTreeMap<String, Value>,
+    /// The further keys of the node's config that a new member needs. Only an admin gets them.
+    pub member_config: Option<std::collections::BTreeMap<String, Value>>,
+    /// The cluster's settings, once its log has them. Only an admin gets them.
+    pub settings: Option<std::collections::BTreeMap<String, Value>>,
 }
 
 /// A value under a key.

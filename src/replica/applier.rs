@@ -302,6 +302,12 @@ impl Application for Applier {
         record: Arc<Vec<u8>>,
         payload: Option<&Payload>,
     ) -> Result<(), ApplicationError> {
+        let chains = self.shared.chains.clone();
+        let applying = chains.as_ref().map(|chains| &chains.applying);
+        let _applying = applying.map(|lock| {
+            lock.try_lock()
+                .unwrap_or_else(|| block_in_place(|| lock.lock()))
+        });
         let is_long = payload.is_some_and(|payload| payload.0.len() > LONG_BYTES);
         let applied = block_in_place_if(is_long, || {
             let mut applied = match payload {

@@ -147,9 +147,15 @@ impl Backend for Replica {
             .get()
             .into_iter()
             .flat_map(|contact| contact.clock_warnings().into_values());
-        let pruning = shared.pruning_warning.lock().clone();
+        let mut pruning = Vec::from_iter(shared.pruning_warning.lock().clone());
+        pruning.extend(
+            shared
+                .chains
+                .iter()
+                .flat_map(|chains| chains.pruning_warnings()),
+        );
         clocks
-            .chain(pruning.filter(|_| self.0.log.view().leads()))
+            .chain(pruning.into_iter().filter(|_| self.0.log.view().leads()))
             .collect()
     }
 
@@ -318,12 +324,7 @@ impl Backend for Replica {
     }
 
     fn kept_history(&self) -> praline_chain::pruning::KeepHistory {
-        self.0
-            .shared
-            .keep_history
-            .get()
-            .copied()
-            .unwrap_or_default()
+        self.0.shared.kept_history()
     }
 
     fn now_ms(&self) -> u64 {

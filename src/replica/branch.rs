@@ -148,9 +148,7 @@ impl BranchPoint {
         };
         let mut shared = Shared::new(chain, self.positions.clone(), archive, events);
         shared.branch = Some(handle.clone());
-        if let Some(cheats) = self.main.shared.after_reset.get() {
-            shared.after_reset.get_or_init(|| cheats.clone());
-        }
+        shared.policy = self.main.shared.policy.clone();
         // The branch continues its parent's log indexes, because blocks record them.
         let last = LogPosition {
             term: self.chain.last_entry().term.max(1),

@@ -27,6 +27,7 @@ mod members;
 mod message;
 pub mod observer;
 pub mod peers;
+mod policy;
 mod producer;
 mod read_index;
 mod router;

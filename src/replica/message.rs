@@ -83,6 +83,8 @@ pub(super) enum Request {
     Server(Bytes),
     /// Passes a request to the named chain with a number. Versions up to 0.3.0 refuse it.
     Chain(u64, Bytes),
+    /// Requests the names of the networks for which the member has a URL. Versions up to 0.4.0 refuse it.
+    Networks,
 }
 
 impl Request {
@@ -125,6 +127,8 @@ pub(super) enum Response {
     Observer(String),
     /// The response of the member's server; empty if it has none.
     Server(Bytes),
+    /// The names of the member's networks.
+    Networks(Vec<String>),
 }
 
 /// A request of a member without a working URL. It may hold a URL with a key, so it is never printed.
@@ -140,6 +144,8 @@ pub(super) enum UpstreamQuery {
     SetUrl(String),
     /// Finds a block of the same network for a new fork; `None`: the newest one. Versions up to 0.2.0 refuse it.
     Base(ForkPoint, Option<String>),
+    /// Does the same for a chain that is no fork yet. Versions up to 0.4.0 refuse it.
+    FirstBase(Option<String>),
 }
 
 /// The response to an [`UpstreamQuery`].

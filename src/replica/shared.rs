@@ -1,7 +1,12 @@
 //! Holds the state that the applier writes and all other parts read.
 
 use crate::{
-    api::ChainEvent, branch::BranchHandle, chains::ChainSet, contact::Contact, peers::Listener,
+    api::ChainEvent,
+    branch::BranchHandle,
+    chains::{ChainSet, SteadyClock},
+    contact::Contact,
+    peers::Listener,
+    policy::ChainPolicy,
     router::pending_requests::PendingRequests,
 };
 use alloy::primitives::B256;
@@ -9,7 +14,7 @@ use parking_lot::{Mutex, MutexGuard, RwLock, RwLockReadGuard};
 use praline_chain::{
     AdvancedChain, BuiltBlock, Chain, ChainPoint, Difference, Divergence, Positions,
     archive::{Archive, StoreError},
-    command::{Cheat, Entry},
+    command::Entry,
     pruning::KeepHistory,
 };
 use praline_consensus::Progress;
@@ -87,17 +92,16 @@ pub(super) struct Shared {
     pub(super) chains: Option<Arc<ChainSet>>,
     /// Whether this is a named chain. Its outage is its end in this member's memory.
     pub(super) is_named: bool,
-    /// Whether it sleeps without clients, and later mines the blocks that it has missed.
-    pub(super) may_sleep: AtomicBool,
+    /// Whether it is a named chain that was deleted, so that none of its pending writes can happen.
+    pub(super) is_deleted: AtomicBool,
+    /// The member's clock, if this is a named chain.
+    pub(super) clock: Option<Arc<SteadyClock>>,
     /// The last entry of a named chain that the main chain has passed on. Clients see it before the main chain does.
     pub(super) passed_on: AtomicU64,
     outage: Mutex<Option<String>>,
     /// Whether a fork, an import or a dump initializes the chain, so that interval mining is paused.
     is_initializing: AtomicBool,
-    /// The cheats that follow a reset; see [`crate::Replica::set_after_reset`].
-    pub(super) after_reset: OnceLock<Vec<Cheat>>,
-    /// The history that is kept while this node leads; see [`crate::Replica::set_keep_history`].
-    pub(super) keep_history: OnceLock<KeepHistory>,
+    pub(super) policy: ChainPolicy,
     /// The last applied entry after which no work of a chaos URL was due.
     pub(super) settled: Progress,
     pub(super) chaos_urls: crate::chaos::ChaosUrls,
@@ -132,6 +136,7 @@ impl Shared {
         let hooks = Arc::<RwLock<Vec<EventHook>>>::default();
         let called = Arc::clone(&hooks);
         Self {
+            policy: ChainPolicy::of_main(&chain),
             head: RwLock::new(Applied {
                 chain: Arc::new(chain),
                 positions,
@@ -151,12 +156,12 @@ impl Shared {
             branch: None,
             chains: None,
             is_named: false,
-            may_sleep: AtomicBool::new(false),
+            is_deleted: AtomicBool::new(false),
+            clock: None,
             passed_on: AtomicU64::new(0),
             outage: Mutex::default(),
             is_initializing: AtomicBool::new(false),
-            after_reset: OnceLock::new(),
-            keep_history: OnceLock::new(),
+
             settled: Progress::default(),
             chaos_urls: crate::chaos::ChaosUrls::default(),
             observed: crate::observer::Observed::default(),
@@ -173,11 +178,23 @@ impl Shared {
 
     /// Returns whether a request of this age fails before its time limit, so that its client can try another node.
     pub(super) fn gives_up(&self, age_ms: u64) -> bool {
-        age_ms >= PATIENCE_MS
-            && self
-                .contact
-                .get()
-                .is_some_and(|contact| contact.isolation().is_some())
+        age_ms >= PATIENCE_MS && (self.is_deleted() || self.is_cut_off())
+    }
+
+    pub(super) fn is_cut_off(&self) -> bool {
+        (self.contact.get()).is_some_and(|contact| contact.isolation().is_some())
+    }
+
+    pub(super) fn is_deleted(&self) -> bool {
+        self.is_deleted.load(Ordering::Relaxed)
+    }
+
+    /// Returns the history that the chain keeps. A branch ends instead of pruning.
+    pub(super) fn kept_history(&self) -> KeepHistory {
+        match self.branch {
+            Some(_) => KeepHistory::default(),
+            None => self.policy.kept_history(),
+        }
     }
 
     /// Returns whether the chain is being initialized.
@@ -241,8 +258,17 @@ impl Shared {
     pub(super) fn set_head(&self, chain: Arc<Chain>, positions: Positions) {
         let mut head = self.head.write();
         let is_listed_anew = !Arc::ptr_eq(chain.catalogue(), head.chain.catalogue());
+        let has_new_policy =
+            self.chains.is_some() && !Arc::ptr_eq(chain.policy(), head.chain.policy());
+        if has_new_policy {
+            self.policy.follow(&chain);
+        }
         *head = Applied { chain, positions };
-        if let Some(chains) = self.chains.as_ref().filter(|_| is_listed_anew) {
+        if let Some(chains) = self
+            .chains
+            .as_ref()
+            .filter(|_| is_listed_anew || has_new_policy)
+        {
             chains.changed.notify_one();
         }
     }

@@ -307,14 +307,14 @@ impl Replica {
     /// Sets the cheats that change the chain's initial settings to those of the config, once. They follow each reset
     /// while this node leads, and each fork that a client requests from this node. They must be idempotent.
     pub fn set_after_reset(&self, cheats: Vec<Cheat>) {
-        // A second call has no effect.
-        let _ = self.0.shared.after_reset.set(cheats);
+        self.change_policy(|sources| {
+            sources.after_reset.get_or_insert(cheats);
+        });
     }
 
     /// Sets how much history the cluster keeps while this node leads, once.
     pub fn set_keep_history(&self, keep: praline_chain::pruning::KeepHistory) {
-        // A second call has no effect.
-        let _ = self.0.shared.keep_history.set(keep);
+        self.change_policy(|sources| sources.keep = sources.keep.or(Some(keep)));
     }
 
     /// Joins the members of this process, once. They then share equal states, and read without a change of task.

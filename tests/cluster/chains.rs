@@ -4,7 +4,11 @@
 #![allow(clippy::too_many_lines)]
 
 mod durability;
+mod guarantees;
 mod refresh;
+pub(crate) mod settings;
+mod storage;
+mod typos;
 mod upkeep;
 
 use crate::harness::{

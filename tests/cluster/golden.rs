@@ -3,7 +3,7 @@
 //!
 //! `golden/VERSION/` holds archives, each made by that version's program and never changed afterwards. The file `commit`
 //! names its sources: `0.1.0` is a build close to release 9bdc5ad, `0.2.0` an early build of that version, `7da27606` its
-//! release, and `e1c40187` release 0.3.0.
+//! release, `e1c40187` release 0.3.0, and `b47044ed` release 0.4.0.
 //!
 //! | archive | content |
 //! |---|---|
@@ -13,22 +13,26 @@
 //! | `alone` | `praline --nodes 1 --data-dir data` |
 //! | `fork` | a single node on a fork, between a snapshot and its revert; its facts file, dump and backup. Not in `0.1.0` |
 //! | `tokens` | a single node with tokens, from `0.2.0` on |
+//! | `chains` | a single node with named chains, and its backup, from `b47044ed` on |
+//! | `amsterdam` | a single node on the final Amsterdam, with its backup and dump, from `b47044ed` on |
 //!
 //! Each has `facts.json`, the results of its version. This makes them in a new directory that has the file `commit`:
 //!
 //! ```sh
-//! PRALINE_GOLDEN=VERSION PRALINE_OLD=/path/to/praline cargo test --test cluster -- --ignored golden::make golden::tokens::make
+//! PRALINE_GOLDEN=VERSION PRALINE_OLD=/path/to/praline cargo test --test cluster -- --ignored golden::make make_of_release
 //! ```
 //!
 //! The tests named `…upgraded…` need the same variable, which may list several programs as `PATH` does; without it they
 //! count as skipped.
 
+mod amsterdam;
 mod chains;
 mod fork;
 mod formats;
 mod identity;
 mod keeper;
 mod make;
+mod policy;
 mod pruned;
 mod silent;
 mod tokens;
@@ -54,7 +58,9 @@ const RECIPIENT: &str = "0x00000000000000000000000000000000000000aa";
 const LOADED: &str = "0x00000000000000000000000000000000000010ad";
 const PAID: &str = "0x00000000000000000000000000000000bac00003";
 /// The versions whose data is kept, oldest first.
-const VERSIONS: [&str; 5] = ["0.1.0", "5780f8d", "0.2.0", "7da27606", "e1c40187"];
+const VERSIONS: [&str; 6] = [
+    "0.1.0", "5780f8d", "0.2.0", "7da27606", "e1c40187", "b47044ed",
+];
 
 fn archive(version: &str, name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -73,6 +79,32 @@ fn old_programs() -> Vec<Vec<String>> {
     let script = r#"shift; exec "$0" "$@""#;
     let through = |path| ["sh", "-c", script, path].map(str::to_owned).to_vec();
     paths.split_terminator(':').map(through).collect()
+}
+
+/// Returns the program whose data is made, and the path of one of its archives.
+fn release_to_record(name: &str) -> (Vec<String>, PathBuf) {
+    let old = old_programs().pop().expect("PRALINE_OLD names the program");
+    let version = std::env::var("PRALINE_GOLDEN").expect("PRALINE_GOLDEN names the directory");
+    (old, archive(&version, name))
+}
+
+/// Returns the older versions that have a flag, or those that lack it. Without any, the test counts as skipped.
+async fn old_programs_by_flag(flag: &str, has_it: bool) -> Vec<Vec<String>> {
+    let mut found = Vec::new();
+    for old in old_programs() {
+        if ended(&old, Path::new("."), &["--help"])
+            .await
+            .stdout
+            .contains(flag)
+            == has_it
+        {
+            found.push(old);
+        }
+    }
+    if found.is_empty() {
+        crate::harness::skip("PRALINE_OLD names no version that this test is about");
+    }
+    found
 }
 
 /// Returns a node's view of the chain, without the fields that differ between versions.

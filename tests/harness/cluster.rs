@@ -188,12 +188,79 @@ impl Cluster {
         for node in &cluster.nodes {
             node.until_it_votes().await;
         }
+        // A test that counts entries must not meet those of the start. An older version holds them back.
+        if cluster.nodes.iter().all(|node| node.through.0.is_empty()) {
+            cluster.until_settings_are_logged().await;
+        }
         self
+    }
+
+    /// Waits until each running member has declared its config.
+    pub(crate) async fn until_settings_are_logged(&self) {
+        for node in self.running() {
+            let is_logged = async || {
+                node.ask("cluster_identity", json!([]))
+                    .await
+                    .get("settings")
+                    != Some(&Value::Null)
+            };
+            assert!(
+                self.nodes.len() == 1 || super::eventually(is_logged).await,
+                "{}",
+                self.printed()
+            );
+        }
+    }
+
+    /// Appends to the config of the initial members.
+    pub(crate) fn extend_config(&self, text: &str) {
+        self.edit_config(|config| format!("{config}\n{text}\n"));
+    }
+
+    /// Changes the config of the initial members.
+    pub(crate) fn edit_config(&self, edit: impl FnOnce(String) -> String) {
+        let path = self.dir().join("cluster.toml");
+        let text = fs::read_to_string(&path).expect("the config is there");
+        fs::write(path, edit(text)).expect("the config is written");
+    }
+
+    /// Adds and starts a voter whose config has only what it needs to join, and returns its index.
+    pub(crate) async fn add_bare_voter(&mut self, name: &str) -> usize {
+        let added = self.add_with(name, 0, &[]).await;
+        // On its own machine, it would not find the directories of the others.
+        self.nodes[added].through.1 = vec![format!("--data-dir=of-{name}")];
+        self.nodes[added].restart().await;
+        self.nodes[added].head().await;
+        let promote = async || {
+            self.nodes[0]
+                .call("cluster_promoteMember", json!([name]))
+                .await
+                .is_ok()
+        };
+        assert!(super::eventually(promote).await, "{}", self.printed());
+        self.nodes[added].until_it_votes().await;
+        added
+    }
+
+    /// Makes a node the leader.
+    pub(crate) async fn lead(&self, node: usize) {
+        let node = &self.nodes[node];
+        let transfer = async || {
+            node.call("cluster_transferLeader", json!([node.name]))
+                .await
+                .is_ok()
+        };
+        assert!(super::eventually(transfer).await, "{}", self.printed());
     }
 
     /// Adds a member with a new key on the command line (`praline keys`, `praline member add`), through the node with
     /// index `asked`. Returns the new node's index, without starting its process.
     pub(crate) async fn add(&mut self, name: &str, asked: usize) -> usize {
+        self.add_with(name, asked, &["--config", "cluster.toml"])
+            .await
+    }
+
+    async fn add_with(&mut self, name: &str, asked: usize, flags: &[&str]) -> usize {
         let first = free_ports(2);
         let (rpc, peer) = (
             SocketAddr::from(([127, 0, 0, 1], first)),
@@ -205,8 +272,8 @@ impl Cluster {
         let url = format!("http://{}", self.nodes[asked].rpc);
         let (rpc_text, args) = (rpc.to_string(), ["member", "add", "--name", name]);
         let more = ["--peer", &peer, "--rpc", &rpc_text, "--out", &config];
-        let place = ["--config", "cluster.toml", "--url", &url];
-        let args = args.iter().chain(&more).chain(&place);
+        let place = ["--url", &url];
+        let args = args.iter().chain(&more).chain(&place).chain(flags);
         let added = run(self.dir(), args).await;
         assert!(added.status.success(), "{}", added.stderr);
         let node = Node::new(name.to_owned(), rpc, self.dir());

@@ -83,7 +83,10 @@ pub use replication::{
     session, startup, tokens,
 };
 #[doc(hidden)]
-pub use {fork::refresh, replication::catalogue};
+pub use {
+    fork::refresh,
+    replication::{catalogue, policy},
+};
 
 /// A whole chain at one point of the log, as a persistent value.
 #[derive(Clone, Debug)]

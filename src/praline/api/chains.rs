@@ -131,7 +131,7 @@ pub struct ChainInfo {
     pub bytes: u64,
     /// The time at which it is deleted unless a client uses it, Unix seconds.
     pub expires_at: Option<u64>,
-    /// Whether it is in that node's config.
+    /// Whether a member's config names it.
     pub configured: bool,
     /// Whether it is not in that node's memory.
     pub asleep: bool,

@@ -13,12 +13,12 @@ use crate::{
     node::{
         self,
         dir::atomic::{Access, TempFile},
-        offline::restore::{self, Restore},
+        offline::restore::{self, Restore, RestoreError},
     },
     telemetry::{Format, Printer, Progress, Target},
 };
 use alloy::primitives::{B256, hex};
-use praline_replica::backup::{BackupError, BackupHasher, FILE_BEGINNING, Manifest};
+use praline_replica::backup::{BackupError, BackupHasher, FILE_BEGINNING};
 use serde_json::json;
 use std::{
     fs::{self, File},
@@ -46,9 +46,7 @@ pub(super) enum TransferError {
 pub(super) fn backup(flags: &BackupFlags, printer: &Printer) -> Result<(), CliError> {
     start::block_on(async {
         let (path, hash) = fetch(flags, printer).await?;
-        let manifest = restore::open(&path)?.manifest().clone();
-        print_summary("Saved", &path, hash, &manifest, "", printer);
-        Ok::<_, CliError>(())
+        print_summary("Saved", &path, hash, "", printer)
     })
 }
 
@@ -79,9 +77,7 @@ pub(super) fn restore(flags: RestoreFlags, printer: &Printer) -> Result<(), CliE
             restored.members.join(", "),
             data_root.display()
         );
-        let (hash, manifest) = (restored.hash, &restored.manifest);
-        print_summary("Restored", &flags.file, hash, manifest, &into, printer);
-        Ok::<_, CliError>(())
+        print_summary("Restored", &flags.file, restored.hash, &into, printer)
     })
 }
 
@@ -92,31 +88,43 @@ pub(super) fn is_backup(path: &Path) -> bool {
     read.is_ok() && beginning == *FILE_BEGINNING
 }
 
-/// Prints one line about a backup.
-pub(super) fn print_summary(
+/// Prints a line about a backup and its main chain, and one for each named chain.
+fn print_summary(
     verb: &str,
     path: &Path,
     hash: B256,
-    manifest: &Manifest,
     more: &str,
     printer: &Printer,
-) {
+) -> Result<(), CliError> {
+    let reader = restore::open(path)?;
+    let manifest = reader.manifest().clone();
+    let heads = reader.named_heads().map_err(|source| RestoreError::File {
+        path: path.to_owned(),
+        source,
+    })?;
     let text = if printer.format() == Format::Json {
+        let chains = heads
+            .iter()
+            .map(|(name, head)| json!({"name": name, "blockNumber": head}));
         json!({
             "event": verb.to_lowercase(), "file": path, "hash": hash, "logIndex": manifest.log_index,
-            "head": { "number": manifest.head_number, "hash": manifest.head_hash },
+            "head": { "number": manifest.head_number, "hash": manifest.head_hash }, "chains": chains.collect::<Vec<_>>(),
         })
         .to_string()
     } else {
+        let chains = heads
+            .iter()
+            .map(|(name, head)| format!("\n  chain `{name}`: blocks up to {head}"));
         format!(
             "{verb} `{}`{more}: blocks up to {} ({}), log entry {}, hash {hash}",
             path.display(),
             manifest.head_number,
             manifest.head_hash,
             manifest.log_index
-        )
+        ) + &chains.collect::<Vec<_>>().concat()
     };
     printer.print(Target::Stdout, text);
+    Ok(())
 }
 
 /// Fetches the backup, and returns its file and its hash.

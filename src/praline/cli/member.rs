@@ -4,6 +4,8 @@
 //! local config with the cluster's identity and the asked node's access rules. It must be one for the cluster's chain, so that a wrong file is
 //! detected here and not on the other machine.
 
+mod base;
+
 use super::{
     CliError,
     client::{self, CallError, Node},
@@ -14,13 +16,10 @@ use super::{
 };
 use crate::{
     api::{ClusterApiClient as _, Identity, Member, NewMember},
-    config::{
-        BUILTIN_CONFIG, ClusterConfig, DEFAULT_CONFIG_PATH, Settings, open_private, public_key_of,
-        read_key_file,
-    },
-    node::continues_first_rules,
+    config::{Settings, open_private, public_key_of, read_key_file},
     telemetry::{Format, Printer, Target},
 };
+use base::Base;
 use jsonrpsee::{
     core::{ClientError, client::ClientT as _},
     rpc_params,
@@ -32,7 +31,6 @@ use std::{
     path::{Path, PathBuf},
     time::{Duration, Instant},
 };
-use toml::{Table, Value as Toml};
 
 /// Why a command failed.
 #[derive(Debug, thiserror::Error)]
@@ -336,165 +334,6 @@ fn list(members: &[Member], format: Format) -> String {
         ]
     }));
     super::table::aligned(&rows)
-}
-
-/// The local config, which is the base of the new machine's.
-#[derive(Debug)]
-struct Base {
-    name: String,
-    file: Option<PathBuf>,
-    table: Table,
-}
-
-impl Base {
-    /// Reads the given file, or the default one.
-    fn load(path: Option<&Path>) -> Result<Self, MemberError> {
-        let default = Path::new(DEFAULT_CONFIG_PATH);
-        let file = path
-            .or_else(|| default.exists().then_some(default))
-            .map(Path::to_owned);
-        let text = match &file {
-            None => BUILTIN_CONFIG.to_owned(),
-            Some(path) => std::fs::read_to_string(path).map_err(|source| MemberError::Read {
-                path: path.clone(),
-                source,
-            })?,
-        };
-        Ok(Self {
-            name: file.as_ref().map_or_else(
-                || "the built-in config".to_owned(),
-                |path| format!("`{}`", path.display()),
-            ),
-            table: text.parse().map_err(|source| MemberError::Toml {
-                path: file.clone().unwrap_or_default(),
-                source,
-            })?,
-            file,
-        })
-    }
-
-    /// Checks that the cluster began with this config, or can continue with it.
-    fn check(&self, identity: &Identity, members: &[Member], url: &str) -> Result<(), CliError> {
-        let text =
-            toml::to_string(&self.joined(identity, members, None)).map_err(MemberError::from)?;
-        let config = ClusterConfig::parse(&text, self.file.as_deref(), &Settings::default())?;
-        if config.cluster_id() == identity.cluster_id || continues_first_rules(&config) {
-            return Ok(());
-        }
-        Err(MemberError::OtherConfig {
-            url: url.to_owned(),
-            config: self.name.clone(),
-        }
-        .into())
-    }
-
-    /// Returns the config of the member `name`.
-    fn render(
-        &self,
-        identity: &Identity,
-        members: &[Member],
-        name: &str,
-        key_file: &Path,
-    ) -> Result<String, MemberError> {
-        let mut table = self.joined(identity, members, Some((name, key_file)));
-        for (key, value) in &identity.config {
-            let (section, key) = key.split_once('.').unwrap_or_default();
-            match Toml::try_from(value) {
-                Ok(value) => set(&mut table, section, key, value),
-                Err(_) => drop(
-                    table
-                        .get_mut(section)
-                        .and_then(Toml::as_table_mut)
-                        .map(|section| section.remove(key)),
-                ),
-            }
-        }
-        let own = members.iter().find(|member| member.name == name);
-        let host = own.and_then(|own| {
-            Some(
-                own.peer_address
-                    .rsplit_once(':')?
-                    .0
-                    .trim_matches(['[', ']']),
-            )
-        });
-        if let Some(host) = host.filter(|host| !praline_types::is_loopback_host(host)) {
-            set(
-                &mut table,
-                "peers",
-                "host",
-                if host.contains(':') { "::" } else { "0.0.0.0" }.into(),
-            );
-        }
-        let genesis = table
-            .get("chain")
-            .and_then(|chain| chain.get("genesis_file"))
-            .and_then(Toml::as_str)
-            .map(|path| format!("# It needs `{path}` of the cluster's machines beside it.\n"));
-        let unknown = "# The node has not told its access rules and its pruning: add `anonymous` and `keep_history` as the others have them.\n";
-        Ok(format!(
-            "# The config of {name}, made by `praline member add`: start it with `praline node --config FILE --node {name}`,\n\
-             # with its key file beside this file (mode 0600).\n{}{}\n{}",
-            if identity.config.is_empty() {
-                unknown
-            } else {
-                ""
-            },
-            genesis.unwrap_or_default(),
-            toml::to_string(&table)?
-        ))
-    }
-
-    /// Returns the config with the cluster's members and identity. `own` is the member for this config, with its key
-    /// file.
-    fn joined(&self, identity: &Identity, members: &[Member], own: Option<(&str, &Path)>) -> Table {
-        let mut table = self.table.clone();
-        let founders = Toml::from(identity.founders.to_string());
-        set(&mut table, "cluster", "founders", founders);
-        if let Some(rules) = &identity.first_rules {
-            set(&mut table, "cluster", "first_rules", rules.clone().into());
-        }
-        if let Ok(seconds) = i64::try_from(identity.genesis_timestamp)
-            && !has(&table, "chain", "genesis_file")
-        {
-            set(&mut table, "chain", "genesis_timestamp", seconds.into());
-        }
-        let members = members.iter().map(|member| {
-            let mut section = Table::new();
-            // TOML integers are `i64`, and a log index never exceeds that.
-            section.insert(
-                "id".into(),
-                i64::try_from(member.id).unwrap_or(i64::MAX).into(),
-            );
-            section.insert("name".into(), member.name.clone().into());
-            section.insert("peer".into(), member.peer_address.clone().into());
-            section.insert("rpc".into(), member.rpc_address.clone().into());
-            section.insert("public_key".into(), member.public_key.clone().into());
-            if let Some((name, key_file)) = own
-                && name == member.name
-            {
-                section.insert("key_file".into(), key_file.display().to_string().into());
-            }
-            Toml::Table(section)
-        });
-        table.insert("member".into(), Toml::Array(members.collect()));
-        table
-    }
-}
-
-fn has(table: &Table, section: &str, key: &str) -> bool {
-    table
-        .get(section)
-        .is_some_and(|section| section.get(key).is_some())
-}
-
-fn set(table: &mut Table, section: &str, key: &str, value: Toml) {
-    let section = table
-        .entry(section)
-        .or_insert_with(|| Toml::Table(Table::new()));
-    if let Toml::Table(section) = section {
-        section.insert(key.to_owned(), value);
-    }
 }
 
 #[cfg(test)]

@@ -79,7 +79,7 @@ struct MiningKeys {
 #[derive(Clone, Debug)]
 pub(crate) struct ConfiguredChain {
     pub(crate) recipe: Recipe,
-    /// The history that it keeps; `None`: as much as the main chain.
+    /// The history that it keeps; `None`: all if the key is set, and otherwise as much as the main chain.
     pub(crate) keep: Option<Window>,
 }
 

@@ -205,7 +205,7 @@ pub(super) enum GenesisAs {
     Auto,
 }
 
-/// Reads a number of blocks, or a duration.
+/// Reads a number of blocks, a duration, or `all`.
 pub(super) fn window<'de, D: Deserializer<'de>>(
     deserializer: D,
 ) -> Result<Option<Window>, D::Error> {
@@ -220,6 +220,7 @@ pub(super) fn window<'de, D: Deserializer<'de>>(
     }
     let text = match Given::deserialize(deserializer)? {
         Given::Number(number) => number.to_string(),
+        Given::Text(text) if text == "all" => return Ok(None),
         Given::Text(text) => text,
     };
     text.parse().map(Some).map_err(serde::de::Error::custom)

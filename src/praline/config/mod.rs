@@ -20,6 +20,7 @@ mod identity;
 mod members;
 mod original;
 mod own;
+pub(crate) mod owners;
 mod private_file;
 mod process;
 mod resolve;

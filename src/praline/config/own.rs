@@ -13,13 +13,16 @@ use std::{
 };
 
 /// The checked settings of a cluster, with those that each member has for itself.
-#[derive(Clone, Debug)]
+#[derive(Clone, derive_more::Debug)]
 pub(crate) struct Config {
     pub(super) cluster: Arc<ClusterConfig>,
     /// The settings that are neither stored with the chain nor compared between members.
     pub(crate) local: LocalOptions,
     /// The named chains, and the networks that they may fork.
     pub(crate) chains: ChainsConfig,
+    /// The keys that the file and the flags set, without any default.
+    #[debug(skip)]
+    pub(super) written: Arc<toml::Table>,
 }
 
 impl Config {
@@ -50,7 +53,15 @@ impl Config {
         let document = Document::of_file(path, text)?;
         let dir = path.and_then(Path::parent).unwrap_or(Path::new(""));
         let file = settings.over(&document, dir)?;
-        resolve(&document, file, path, settings)
+        let mut config = resolve(&document, file, path, settings)?;
+        // The built-in config only shows the defaults.
+        let own = if text == BUILTIN_CONFIG {
+            toml::Table::new()
+        } else {
+            document.table()?
+        };
+        config.written = Arc::new(settings.laid_over(own));
+        Ok(config)
     }
 
     /// Replaces the chain spec by another reading of the same config.
@@ -94,6 +105,7 @@ impl From<ClusterConfig> for Config {
             local: mem::take(cluster.chain.local_mut()),
             cluster: Arc::new(cluster),
             chains: ChainsConfig::default(),
+            written: Arc::default(),
         }
     }
 }

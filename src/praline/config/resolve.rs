@@ -83,6 +83,7 @@ pub(super) fn resolve(
         cluster,
         local,
         chains,
+        written: Arc::default(),
     })
 }
 

@@ -124,11 +124,15 @@ impl Settings {
 
     /// Reads a config that has only these keys.
     fn as_file(&self) -> Result<File, toml::de::Error> {
-        let mut table = Table::new();
+        self.laid_over(Table::new()).try_into()
+    }
+
+    /// Returns a table with these keys in place of its own.
+    pub(super) fn laid_over(&self, mut table: Table) -> Table {
         for setting in &self.0 {
             setting.lay_over(&mut table);
         }
-        table.try_into()
+        table
     }
 
     /// Returns the settings of the output, as far as these keys are valid.
@@ -157,9 +161,7 @@ impl Settings {
         {
             chain.retain(|name, _| !OF_GENESIS_FILE.contains(&name));
         }
-        for setting in &self.0 {
-            setting.lay_over(&mut table);
-        }
+        let mut table = self.laid_over(table);
         add_defaults_of_like(&mut table);
         table
             .try_into()

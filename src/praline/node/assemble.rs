@@ -87,10 +87,11 @@ pub async fn start_member(
     let config = &Config::from(ClusterConfig::clone(config));
     let member = Box::pin(assemble(config, member, place, listeners, process)).await?;
     member.replica.set_after_reset(after_reset(config));
+    member.replica.set_keep_history(config.local.history.kept());
     Ok(member)
 }
 
-/// Does the same, but leaves it to the caller to set what follows a reset.
+/// Does the same, but leaves it to the caller to declare the config's settings.
 pub(super) async fn assemble(
     config: &Config,
     member: MemberId,
@@ -139,7 +140,7 @@ pub(super) async fn assemble(
     follow_members(started.consensus(), members, &environment, on_change);
     let running = started.run(replica_config, &environment);
     let (replica, consensus) = (running.replica, running.consensus);
-    replica.set_keep_history(config.local.history.kept());
+
     let key = signer(config, me).map_err(failed)?;
     replica.set_key_and_upstream((config.cluster_id(), key), Arc::clone(process.upstream));
     let (flusher, flush_failure) =

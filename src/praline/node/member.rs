@@ -72,6 +72,8 @@ impl Member {
             config,
             measures,
             on_request,
+            copied,
+            compared,
         } = rpc_parts;
         let server = praline_rpc::serve_measuring(config, measures, backend, events, on_request);
         let server = server.await.map_err(|error| NodeError::Start {
@@ -81,6 +83,7 @@ impl Member {
         if let Some(dir) = self.data.path() {
             server.show_disk(super::disk::watch_disk(self.name.clone(), dir.to_owned()));
         }
+        server.show_config(copied, compared);
         self.rpc = Some(server);
         Ok(())
     }

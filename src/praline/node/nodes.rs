@@ -11,7 +11,6 @@ use super::{
     engine::EngineThread,
     listeners::{Listeners, PortChoice},
     slot::Slot,
-    start::settings::after_reset,
 };
 use crate::{
     config::Config,
@@ -22,7 +21,7 @@ use futures::{
     future::{BoxFuture, join_all},
     stream::{FuturesUnordered, StreamExt as _},
 };
-use praline_chain::Chain;
+use praline_chain::{Chain, policy::Declaration};
 use praline_consensus::ClusterId;
 use praline_net::LocalPeers;
 use praline_replica::{
@@ -32,7 +31,7 @@ use praline_replica::{
 };
 use praline_rpc::Restart;
 use std::{
-    collections::HashMap,
+    collections::{BTreeMap, HashMap},
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -64,10 +63,17 @@ pub(super) struct Shared {
     pub(super) output: Output,
     /// The location of the data, if this process runs all members.
     pub(super) root: Option<DataRoot>,
-    /// Whether the config has its final accounts.
-    pub(super) has_accounts: bool,
+    /// `None` until the config has its final accounts.
+    pub(super) declared: Option<Declared>,
     /// Whether the chain is a fork that another member has read from upstream, during this start.
     pub(super) is_forked_by_other: bool,
+}
+
+/// What the config tells the other members.
+#[derive(Debug)]
+pub(super) struct Declared {
+    pub(super) declaration: Declaration,
+    pub(super) compared: BTreeMap<String, String>,
 }
 
 impl Shared {
@@ -89,16 +95,16 @@ impl Shared {
         ))
         .await?;
         member.replica.join(&self.siblings);
-        if self.has_accounts {
-            self.complete(&member);
-        }
+        self.complete(&member);
         Ok(member)
     }
 
     /// Gives a member the settings that depend on the final accounts.
     pub(super) fn complete(&self, member: &Member) {
-        member.replica.set_after_reset(after_reset(&self.config));
-        member.replica.run_chains(self.chains.clone());
+        if let Some(declared) = &self.declared {
+            member.replica.declare_config(declared.declaration.clone());
+            member.replica.run_chains(self.chains.clone());
+        }
     }
 
     /// Starts a member's RPC server.
@@ -107,6 +113,9 @@ impl Shared {
             let requests = requests.clone();
             let restart = move |name| requests.clone().restart(name).boxed();
             member.set_restart(Restart(Arc::new(restart)));
+        }
+        if let (Some(setup), Some(declared)) = (&mut member.rpc_parts, &self.declared) {
+            setup.compared.clone_from(&declared.compared);
         }
         member.serve().await
     }
@@ -313,7 +322,13 @@ impl Nodes {
             self.observers.push(tokio::spawn(narrating).abort_handle());
         }
         let (dumps, backend) = (self.dumps.clone(), member.backend().clone());
-        let dumping = async move { dumps.dump_regularly(&backend, &printer).await };
+        let events = member.events();
+        let dumping = async move {
+            tokio::join!(
+                dumps.dump_regularly(&backend, &printer),
+                dumps.warn_of_named_chains(&backend, events, &printer)
+            )
+        };
         self.observers.push(tokio::spawn(dumping).abort_handle());
     }
 

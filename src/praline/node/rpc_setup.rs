@@ -4,7 +4,7 @@ use super::output::NodeOutput;
 use crate::config::{Config, MemberConfig};
 use praline_chain::spec::Measures;
 use praline_rpc::{ClusterIdentity, Listen, OnRequest, RpcConfig};
-use std::net::TcpListener;
+use std::{collections::BTreeMap, net::TcpListener};
 
 /// The arguments of a member's RPC server.
 #[derive(derive_more::Debug)]
@@ -13,6 +13,8 @@ pub(super) struct RpcSetup {
     pub(super) config: RpcConfig,
     pub(super) measures: Measures,
     pub(super) on_request: OnRequest,
+    pub(super) copied: BTreeMap<String, serde_json::Value>,
+    pub(super) compared: BTreeMap<String, String>,
 }
 
 /// Adds the member's own sockets, files and printers to the config of its server.
@@ -39,5 +41,7 @@ pub(super) fn rpc_setup(
         },
         measures: config.local.measures.clone(),
         on_request: output.requests(),
+        copied: config.copied_keys(),
+        compared: config.compared_keys(),
     }
 }

@@ -9,15 +9,18 @@ use crate::{
     api::{Backend as _, WriteError},
     fork::source::ForkTarget,
     load::{LoadError, complete_fork, load_dump},
+    message::{self, Request, Response},
 };
+use futures::future::join_all;
 use praline_chain::{
     BlockRules, Rejection,
     appendix::identity::Identity,
     catalogue::{CatalogueChange, Listing, Recipe, check_name},
     command::{Cheat, Extension, Write},
     dump::Dump,
+    policy::PolicyChange,
 };
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 /// The description of a new chain.
 #[derive(Debug, Default)]
@@ -26,7 +29,7 @@ pub struct NewChain {
     pub name: String,
     /// How it begins.
     pub recipe: Recipe,
-    /// The time without use after which it is deleted, milliseconds; `None`: the member's default.
+    /// The time without use after which it is deleted, milliseconds; `None`: the cluster's default.
     pub ttl_ms: Option<u64>,
     /// The dump of the chain that it copies, and the time of that chain's configured genesis block.
     pub copied: Option<(Dump, u64)>,
@@ -46,14 +49,18 @@ impl Chains {
         }
     }
 
-    /// Creates a chain, unless it exists with the same recipe. After an error the chain does not exist, or is complete.
+    /// Creates a chain, unless it exists with the same recipe; then it only gets the `ttl`. After an error the chain does
+    /// not exist, or is complete.
     pub async fn create(&self, new: NewChain) -> Result<(), ChainError> {
         if self.exists(&new.name, &new.recipe).await? {
+            if let Some(ttl_ms) = new.ttl_ms {
+                self.set_ttl(&new.name, ttl_ms).await?;
+            }
             // It counts as a use.
             return self.open(&new.name).await.map(drop);
         }
         if new.copied.is_none() {
-            self.check_network(&new.recipe)?;
+            self.check_network(&new.recipe).await?;
         }
         let (environment, main) = (&self.main.0.environment, self.main.local());
         let (now_ms, spec) = (environment.now_ms(), main.configured_spec());
@@ -62,7 +69,7 @@ impl Chains {
             None if spec.dev.clock_from_genesis => spec.genesis.timestamp,
             None => now_ms / 1000,
         };
-        let ttl_ms = new.ttl_ms.unwrap_or(self.settings.ttl_ms);
+        let ttl_ms = new.ttl_ms.unwrap_or(self.settings().ttl_ms);
         // The upper half of a request id may be the same for all of a member's requests.
         let random = alloy::primitives::keccak256(environment.request_id().0);
         let number = u64::from_be_bytes(std::array::from_fn(|index| random[index])) >> 11;
@@ -74,7 +81,7 @@ impl Chains {
             ttl_ms,
             expires_at_ms: now_ms + upkeep::UNPUBLISHED_TTL_MS,
         };
-        let count_max = self.settings.count_max;
+        let count_max = self.settings().count_max;
         self.change(CatalogueChange::Create {
             number,
             listing,
@@ -84,6 +91,22 @@ impl Chains {
         let created = async {
             let chain = self.wake(number, &new.name).await?;
             self.fill(&chain.replica()?, &new).await?;
+            self.adopt_policy(&chain).await;
+            if new.ttl_ms.is_none() {
+                let expires_at_ms = environment.now_ms() + upkeep::UNPUBLISHED_TTL_MS;
+                let default = PolicyChange::Lifetime {
+                    number,
+                    ttl_ms,
+                    is_default: true,
+                    expires_at_ms,
+                };
+                // Beside an older member, the chain keeps the default of this moment.
+                if let Err(error @ WriteError::Unavailable(_)) =
+                    self.main.write_policy(default).await
+                {
+                    return Err(error.into());
+                }
+            }
             let at_ms = expiry::after_use(environment.now_ms(), ttl_ms);
             Ok(self.change(CatalogueChange::Publish(number, at_ms)).await?)
         };
@@ -94,27 +117,65 @@ impl Chains {
             Err(error) => error,
         };
         self.change(CatalogueChange::Delete(number)).await?;
-        self.exists(&new.name, &new.recipe)
-            .await?
-            .then_some(())
-            .ok_or(error)
+        if !self.exists(&new.name, &new.recipe).await? {
+            return Err(error);
+        }
+        match new.ttl_ms {
+            Some(ttl_ms) => self.set_ttl(&new.name, ttl_ms).await,
+            None => Ok(()),
+        }
     }
 
-    fn check_network(&self, recipe: &Recipe) -> Result<(), ChainError> {
-        let networks = &self.settings.networks;
+    /// Gives an existing chain its own time without use after which it ends.
+    async fn set_ttl(&self, name: &str, ttl_ms: u64) -> Result<(), ChainError> {
+        if ttl_ms > 0 && self.settings().configured.contains_key(name) {
+            return Err(ChainError::Refused(format!(
+                "the chain `{name}` is in the config, so it never expires; leave out `ttl`"
+            )));
+        }
+        let (number, listing) = self.find(name)?;
+        if listing.ttl_ms != ttl_ms || self.main.local().catalogue().has_default_ttl(number) {
+            self.write_lifetime(number, ttl_ms, false).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns the names of the networks for which this member has a URL.
+    pub(crate) fn own_networks(main: &crate::shared::Shared) -> Vec<String> {
+        main.policy
+            .in_force()
+            .chains
+            .networks
+            .keys()
+            .cloned()
+            .collect()
+    }
+
+    /// Checks that some member has a URL of a new chain's network.
+    async fn check_network(&self, recipe: &Recipe) -> Result<(), ChainError> {
+        let inner = &self.main.0;
+        let mut known = BTreeSet::from_iter(Self::own_networks(&inner.shared));
         let Some(name) = recipe
             .network
             .as_ref()
-            .filter(|name| !networks.contains_key(*name))
+            .filter(|name| !known.contains(*name))
         else {
             return Ok(());
         };
-        let known = match networks
-            .keys()
-            .map(String::as_str)
-            .collect::<Vec<_>>()
-            .join(", ")
+        let request = message::encode(&Request::Networks).unwrap_or_default();
+        let limit = Duration::from_millis(inner.config.timeout_ms);
+        let others = inner.router.fetcher.others().into_iter();
+        for response in join_all(others.map(|id| inner.log.call(id, request.clone(), limit))).await
         {
+            if let Ok(Ok(Response::Networks(names))) = response.map(|bytes| message::decode(&bytes))
+            {
+                known.extend(names);
+            }
+        }
+        if known.contains(name) {
+            return Ok(());
+        }
+        let known = match Vec::from_iter(known).join(", ") {
             names if names.is_empty() => "none".to_owned(),
             names => names,
         };

@@ -3,6 +3,9 @@
 //! *Invariant.* A leader deletes only a chain whose time it has seen run out. An outage, an old backup or a jump of the
 //! clock is no sign that the clients have left.
 
+use crate::environment::Environment;
+use parking_lot::Mutex;
+
 /// The time for which a member leads before it deletes a chain with a longer `ttl`, so that clients return first.
 const GRACE_MS: u64 = 600_000;
 /// The further time of a chain with a longer `ttl` that was due while no leader watched.
@@ -64,6 +67,19 @@ impl Watch {
             // The wall clock may be set meanwhile.
             pause_ms => Fate::Waits(pause_ms.min(GRACE_MS)),
         }
+    }
+}
+
+/// Tells the time that a member has seen pass from that of an outage or a jump of its clock.
+#[derive(Debug, Default)]
+pub(crate) struct SteadyClock(Mutex<Option<Watch>>);
+
+impl SteadyClock {
+    /// Returns the time of the first call, or of the first one after the last jump, Unix milliseconds.
+    pub(crate) fn steady_since_ms(&self, environment: &dyn Environment) -> u64 {
+        let mut last = self.0.lock();
+        let watch = Watch::at(*last, environment.now_ms(), environment.monotonic_ms());
+        last.insert(watch).since_ms
     }
 }
 

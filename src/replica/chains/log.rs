@@ -7,10 +7,17 @@ use crate::{
 };
 use alloy::primitives::{B256, Bytes, keccak256};
 use futures::future::{BoxFuture, FutureExt as _, ready};
-use praline_chain::{Rejection, archive::NestedStore, command::Envelope};
+use praline_chain::{
+    Rejection,
+    archive::NestedStore,
+    command::{Command, Envelope, Extension, Write},
+};
 use praline_consensus::{LeaderView, MemberChange, MembershipError, Progress, ProposeError};
-use praline_types::{LogIndex, LogPosition, MemberId, Payload};
+use praline_types::{LogIndex, LogPosition, MemberId, Payload, task::block_in_place};
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
+
+/// The least room above its limit that a full fork has for the values that its readers fetch.
+const FACTS_RESERVE_MIN: u64 = 64 << 20;
 
 /// The log of a named chain. Its indexes count the chain's own entries.
 #[derive(Debug)]
@@ -21,8 +28,36 @@ pub(super) struct ChainLog {
     /// The last applied entry of the cluster's log.
     pub(super) main: Progress,
     pub(super) own: Arc<Shared>,
-    /// The chain's store with its limit, if it has one.
-    pub(super) room: Option<(Arc<NestedStore>, u64)>,
+    pub(super) store: Arc<NestedStore>,
+}
+
+impl ChainLog {
+    /// Refuses to grow beyond the limit and a reserve.
+    fn check_size(&self, reserve: fn(u64) -> u64) -> Result<(), Rejection> {
+        let limit = self.own.policy.in_force().chains.bytes_max;
+        let is_full = || {
+            self.store.bytes() >= limit.saturating_add(reserve(limit))
+                && self.own.policy.is_on_demand()
+        };
+        if is_full() && self.own.archive.has_unflushed_revert() {
+            // The member's next flush reports an error.
+            drop(block_in_place(|| self.own.archive.flush()));
+        }
+        if !is_full() {
+            return Ok(());
+        }
+        Err(Rejection::InvalidValue(format!(
+            "the chain `{}` holds {} bytes, and the limit is {limit} (`cluster.chain_bytes_max`); revert, reset or delete it",
+            self.name,
+            self.store.bytes()
+        )))
+    }
+}
+
+/// Returns what a named chain takes for its cluster's id. Two chains may have one genesis block, and their instance ids
+/// must differ.
+pub(crate) fn cluster_id_of(cluster: B256, number: u64) -> B256 {
+    keccak256([&cluster[..], &number.to_be_bytes()].concat())
 }
 
 fn own_index(own: &Shared) -> LogIndex {
@@ -43,15 +78,20 @@ impl ReplicatedLog for ChainLog {
     }
 
     fn check_room(&self) -> Result<(), Rejection> {
-        match &self.room {
-            Some((store, limit)) if store.bytes() >= *limit => {
-                Err(Rejection::InvalidValue(format!(
-                    "the chain `{}` holds {} bytes, and the limit is {limit} (`cluster.chain_bytes_max`); revert, reset or delete it",
-                    self.name,
-                    store.bytes()
-                )))
+        self.check_size(|_| 0)
+    }
+
+    fn check_room_for(&self, command: &Command) -> Result<(), Rejection> {
+        match command {
+            // A fork and a refresh replace the history. Filters and settings add none.
+            Command::Write(Write::Fork { .. })
+            | Command::Extension(
+                Extension::Refresh(_) | Extension::Notice(_) | Extension::Policy(_),
+            ) => Ok(()),
+            Command::Write(Write::Facts(_)) => {
+                self.check_size(|limit| limit.max(FACTS_RESERVE_MIN))
             }
-            _ => Ok(()),
+            _ => self.check_room(),
         }
     }
 
@@ -92,11 +132,8 @@ impl ReplicatedLog for ChainLog {
         }
     }
 
-    /// Two chains may have one genesis block, and their instance ids must differ.
     fn cluster_id(&self) -> Option<B256> {
-        Some(keccak256(
-            [&self.cluster.cluster_id()?[..], &self.number.to_be_bytes()].concat(),
-        ))
+        Some(cluster_id_of(self.cluster.cluster_id()?, self.number))
     }
 
     fn view(&self) -> LeaderView {

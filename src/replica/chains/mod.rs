@@ -34,6 +34,7 @@ use crate::{
 use alloy::primitives::Bytes;
 use praline_chain::{
     CheckpointSummary,
+    archive::ArchiveSnapshot,
     catalogue::{CatalogueChange, Listing, NAME_BYTES_MAX},
     command::Extension,
     pruning::KeepHistory,
@@ -44,8 +45,9 @@ use std::{collections::BTreeMap, sync::Arc};
 pub use create::NewChain;
 pub(crate) use set::ChainSet;
 pub use set::{ChainHost, NamedChain};
+pub(crate) use {expiry::SteadyClock, log::cluster_id_of};
 
-/// A member's settings for named chains.
+/// The settings for named chains. The networks and the idle time are the member's; the log overrides the others.
 #[derive(Clone, Debug)]
 pub struct ChainSettings {
     /// The networks that chains may fork, by name.
@@ -116,7 +118,7 @@ pub struct ChainSummary {
     pub head: u64,
     /// Its stored size.
     pub bytes: u64,
-    /// Whether it is in this member's config.
+    /// Whether a member's config names it.
     pub is_configured: bool,
     /// Whether it is only in this member's store.
     pub is_asleep: bool,
@@ -127,15 +129,17 @@ pub struct ChainSummary {
 pub struct Chains {
     main: Replica,
     set: Arc<ChainSet>,
-    settings: Arc<ChainSettings>,
 }
 
 impl Replica {
     /// Lets this member serve named chains, once. Without this call it only applies their entries.
     #[doc(hidden)]
     pub fn run_chains(&self, settings: ChainSettings) {
+        self.change_policy(|sources| {
+            sources.chains.get_or_insert(settings);
+        });
         if let Some(set) = &self.0.shared.chains
-            && set.run(self, Arc::new(settings))
+            && set.run(self)
         {
             self.0
                 .environment
@@ -148,11 +152,24 @@ impl Chains {
     /// Returns the named chains beside a main chain, if the member serves them.
     pub(crate) fn of(main: &Replica) -> Option<Self> {
         let set = Arc::clone(main.0.shared.chains.as_ref()?);
-        Some(Self {
+        set.is_running().then(|| Self {
             main: main.clone(),
-            settings: set.settings()?,
             set,
         })
+    }
+
+    fn settings(&self) -> Arc<ChainSettings> {
+        Arc::clone(&self.main.0.shared.policy.in_force().chains)
+    }
+
+    /// Returns the stored data of all chains after one entry of the log, for a backup. This blocks.
+    pub fn snapshot(&self) -> Result<ArchiveSnapshot, StartError> {
+        self.set.snapshot(&self.main.0.shared)
+    }
+
+    /// Takes a chain into this member's memory, which does not count as a use.
+    pub async fn load(&self, name: &str) -> Result<Arc<NamedChain>, ChainError> {
+        self.wake(self.find(name)?.0, name).await
     }
 
     /// Sets the server, which learns of each chain in memory, once.
@@ -174,6 +191,11 @@ impl Chains {
         let (number, listing) = self.find(name)?;
         let chain = self.wake(number, name).await?;
         chain.touch();
+        // Without a leader the request itself fails, unless it is a local read, which must not wait.
+        if !self.main.0.shared.is_cut_off() && self.main.0.log.view().leader.is_some() {
+            self.store_use(number, &listing).await;
+            self.adopt_policy(&chain).await;
+        }
         if self.report_use(&chain, &listing)
             && chain.replica()?.local().settings().interval_mining_ms > 0
         {
@@ -188,11 +210,30 @@ impl Chains {
         Ok(chain)
     }
 
+    /// Gives a chain the cluster's accounts and settings, if they have changed or the chain comes from a backup.
+    async fn adopt_policy(&self, chain: &NamedChain) {
+        let in_force = Arc::downgrade(&self.main.0.shared.policy.in_force());
+        let is_checked = chain.marks.checked.lock().ptr_eq(&in_force);
+        let (false, Ok(replica)) = (is_checked, chain.replica()) else {
+            return;
+        };
+        match replica.adopt_policy().await {
+            Ok(()) => {}
+            Err(WriteError::Unavailable(_)) => return,
+            // A fork whose network is down cannot fund new accounts. Each request would wait for that in vain.
+            Err(WriteError::Rejected(reason)) => tracing::warn!(
+                "the chain `{}` keeps its earlier accounts and settings until this member opens it again: {reason}",
+                chain.name()
+            ),
+        }
+        *chain.marks.checked.lock() = in_force;
+    }
+
     /// Returns the number and the description of a chain.
     pub fn find(&self, name: &str) -> Result<(u64, Arc<Listing>), ChainError> {
         match self.main.local().catalogue().find(name) {
             Some((number, listing)) => Ok((number, Arc::clone(listing))),
-            None if self.settings.configured.contains_key(name) => {
+            None if self.settings().configured.contains_key(name) => {
                 Err(ChainError::Pending(name.to_owned()))
             }
             None => Err(ChainError::Unknown(name.to_owned())),
@@ -258,19 +299,19 @@ impl Chains {
             fork_block,
             head,
             bytes,
-            is_configured: self.settings.configured.contains_key(name),
+            is_configured: self.settings().configured.contains_key(name),
             is_asleep: open.is_none(),
         })
     }
 
     /// Deletes a chain, and returns whether it existed.
     pub async fn delete(&self, name: &str) -> Result<bool, ChainError> {
-        if self.settings.configured.contains_key(name) {
+        self.main.read().await?;
+        if self.settings().configured.contains_key(name) {
             return Err(ChainError::Refused(format!(
-                "the chain `{name}` is in the config; remove it there, restart the node, and delete it then"
+                "the chain `{name}` is in the config; remove it from each member's config, restart those members, and delete it then"
             )));
         }
-        self.main.read().await?;
         let Ok((number, _)) = self.find(name) else {
             return Ok(false);
         };

@@ -4,10 +4,13 @@ use crate::fork::source::{ForkTarget, Upstream, UpstreamError};
 use futures::future::{BoxFuture, FutureExt as _, TryFutureExt as _, ready};
 use praline_chain::{
     ForkBase, ForkPoint,
-    catalogue::Recipe,
+    catalogue::{MAIN, Recipe},
     facts::{FactKey, Facts},
 };
 use std::{sync::Arc, time::Duration};
+
+/// What the errors of an upstream client recommend for a URL that fails.
+const MAIN_REMEDY: &str = "`--fork-url`, `anvil_setRpcUrl`";
 
 /// A named network, with a chain's own choices for its forks.
 #[derive(Debug)]
@@ -29,6 +32,14 @@ impl Network {
         }
     }
 
+    /// Returns where the operator sets the network's URL.
+    fn remedy(&self) -> &'static str {
+        match self.recipe.network.as_deref() {
+            Some(MAIN) => "the main chain's `--fork-url`",
+            _ => "`--networks`, or `[networks]` in the config",
+        }
+    }
+
     fn hiding<'a, T: Send + 'a>(
         &'a self,
         request: BoxFuture<'a, Result<T, UpstreamError>>,
@@ -38,7 +49,8 @@ impl Network {
                 UpstreamError::Failed(message)
                 | UpstreamError::Refused { message, .. }
                 | UpstreamError::RefusedWithData { message, .. } => {
-                    *message = without_urls(message, &self.label);
+                    *message =
+                        without_urls(message, &self.label).replace(MAIN_REMEDY, self.remedy());
                 }
                 UpstreamError::NoUrl => {}
             }

@@ -3,12 +3,13 @@
 //! *Invariants.* A chain is in memory once at most. It leaves the memory only when the store has all its entries, or
 //! with the checkpoint that lacks the chain.
 
-use super::{ChainSettings, log::ChainLog, network::Network};
+use super::{SteadyClock, log::ChainLog, network::Network};
 use crate::{
     Applier, EventSink, Prepared, Replica, StartError,
     api::{ReadError, Unavailable},
     branch::BranchEnvironment,
     environment::Environment,
+    policy::InForce,
     shared::Shared,
     start::{Beside, Inner, load_or_begin},
 };
@@ -16,9 +17,8 @@ use alloy::primitives::Bytes;
 use futures::channel::oneshot;
 use parking_lot::Mutex;
 use praline_chain::{
-    archive::{Archive, Batch, Nest, NestedStore, StoreError},
+    archive::{Archive, ArchiveSnapshot, Batch, Nest, NestedStore, StoreError},
     catalogue::{Catalogue, CatalogueChange, Listing, MAIN},
-    command::Cheat,
     spec::ChainSpec,
 };
 use praline_consensus::{Application as _, ApplicationError};
@@ -52,6 +52,8 @@ pub(super) struct Marks {
     pub(super) is_used_here: AtomicBool,
     /// When the other members were last told of that, on the monotonic clock.
     pub(super) reported_ms: Mutex<Option<u64>>,
+    /// The settings that it was last compared with.
+    pub(super) checked: Mutex<Weak<InForce>>,
 }
 
 /// A named chain in memory.
@@ -67,6 +69,7 @@ pub struct NamedChain {
     replica: Mutex<Option<Replica>>,
     sink: Arc<OnceLock<EventSink>>,
     is_deleted: AtomicBool,
+    is_published: AtomicBool,
     pub(super) marks: Marks,
 }
 
@@ -79,6 +82,11 @@ impl NamedChain {
     /// Returns its number, which a later chain of the same name does not share.
     pub fn number(&self) -> u64 {
         self.number
+    }
+
+    /// Returns whether it is complete. Until then its blocks are the copied ones.
+    pub fn is_published(&self) -> bool {
+        self.is_published.load(Relaxed)
     }
 
     /// Returns its replica, unless it has left the memory.
@@ -149,8 +157,11 @@ pub(crate) struct ChainSet {
     /// Held while a chain enters or leaves the memory. Only its holder adds to `state.open`.
     opening: Mutex<()>,
     state: Mutex<State>,
-    /// The main chain's replica, which owns this set, and the settings.
-    running: OnceLock<(Weak<Inner>, Arc<ChainSettings>)>,
+    /// The main chain's replica, which owns this set.
+    running: OnceLock<Weak<Inner>>,
+    /// Held while an entry of any chain is applied.
+    pub(crate) applying: Mutex<()>,
+    pub(super) clock: Arc<SteadyClock>,
     host: OnceLock<Weak<dyn ChainHost>>,
     /// Wakes the upkeep.
     pub(crate) changed: Notify,
@@ -164,13 +175,20 @@ impl ChainSet {
             opening: Mutex::default(),
             state: Mutex::default(),
             running: OnceLock::new(),
+            applying: Mutex::default(),
+            clock: Arc::default(),
             host: OnceLock::new(),
             changed: Notify::new(),
         })
     }
 
-    pub(super) fn settings(&self) -> Option<Arc<ChainSettings>> {
-        Some(Arc::clone(&self.running.get()?.1))
+    pub(super) fn is_running(&self) -> bool {
+        self.running.get().is_some()
+    }
+
+    pub(crate) fn pruning_warnings(&self) -> Vec<String> {
+        let warning = |chain: &Arc<NamedChain>| chain.shared.pruning_warning.lock().clone();
+        self.all().iter().filter_map(warning).collect()
     }
 
     pub(super) fn all(&self) -> Vec<Arc<NamedChain>> {
@@ -182,12 +200,9 @@ impl ChainSet {
     }
 
     /// Starts the replicas of the chains in memory, and of later ones. Returns whether this is the first call.
-    pub(super) fn run(&self, main: &Replica, settings: Arc<ChainSettings>) -> bool {
+    pub(super) fn run(&self, main: &Replica) -> bool {
         let _opening = self.opening.lock();
-        let is_first = self
-            .running
-            .set((Arc::downgrade(&main.0), settings))
-            .is_ok();
+        let is_first = self.running.set(Arc::downgrade(&main.0)).is_ok();
         if is_first {
             self.all().iter().for_each(|chain| self.start(chain));
         }
@@ -255,13 +270,20 @@ impl ChainSet {
         let sink = Arc::<OnceLock<EventSink>>::default();
         let receiver = Arc::clone(&sink);
         let events = Box::new(move |event| receiver.get().map_or((), |sink| sink(event)));
-        let (mut shared, stored) =
-            load_or_begin(&spec, Arc::new(Archive::new(store.clone())), events, None)?;
+        let (mut shared, stored) = load_or_begin(
+            &spec,
+            main.archive.open_nested(Arc::clone(&store)),
+            events,
+            None,
+        )?;
         shared.is_named = true;
+        shared.policy = main.policy.for_named(&listing.name);
+        shared.clock = Some(Arc::clone(&self.clock));
         shared.set_initializing(!listing.is_published);
         let shared = Arc::new(shared);
         let chain = Arc::new(NamedChain {
             number,
+            is_published: listing.is_published.into(),
             listing,
             store,
             applier: Mutex::new(Applier::new(Arc::clone(&shared), spec, stored)),
@@ -285,27 +307,24 @@ impl ChainSet {
 
     /// Starts the replica of a chain, if the member serves chains.
     fn start(&self, chain: &NamedChain) {
-        let Some((Some(main), settings)) = self
-            .running
-            .get()
-            .map(|(main, settings)| (main.upgrade(), settings))
-        else {
+        let Some(main) = self.running.get().and_then(Weak::upgrade) else {
             return;
         };
-        let (shared, configured) = (&chain.shared, settings.configured.get(chain.name()));
+        let (shared, settings) = (
+            &chain.shared,
+            Arc::clone(&main.shared.policy.in_force().chains),
+        );
         if let Some(contact) = main.shared.contact.get() {
             shared.contact.get_or_init(|| Arc::clone(contact));
         }
-        shared.may_sleep.store(configured.is_none(), Relaxed);
+
         let log = ChainLog {
             number: chain.number,
             name: chain.name().to_owned(),
             cluster: Arc::clone(&main.log),
             main: main.shared.applied.clone(),
             own: Arc::clone(shared),
-            room: configured
-                .is_none()
-                .then(|| (Arc::clone(&chain.store), settings.bytes_max)),
+            store: Arc::clone(&chain.store),
         };
         let environment: Arc<dyn Environment> = Arc::new(BranchEnvironment {
             node: Arc::clone(&main.environment),
@@ -322,25 +341,6 @@ impl ChainSet {
             &environment,
             Beside::Named(&main.router),
         );
-        if let Some(keep) = configured.copied().flatten().or(main
-            .shared
-            .keep_history
-            .get()
-            .copied())
-        {
-            replica.set_keep_history(keep);
-        }
-        let is_own = |cheat: &&Cheat| {
-            matches!(
-                cheat,
-                Cheat::SetChainId { .. }
-                    | Cheat::SetAutomine { .. }
-                    | Cheat::SetIntervalMining { .. }
-                    | Cheat::SetMixedMining { .. }
-            )
-        };
-        let cheats = main.shared.after_reset.get().into_iter().flatten();
-        replica.set_after_reset(cheats.filter(|cheat| !is_own(cheat)).cloned().collect());
         let recipe = &chain.listing.recipe;
         let upstream = recipe.network.as_deref().and_then(|name| match name {
             MAIN => main.router.fetcher.own.get(),
@@ -374,7 +374,11 @@ impl ChainSet {
         let is_stored =
             chain.shared.archive.is_flushed() || applier.applied_state().position.is_none();
         let mut state = self.state.lock();
-        if is_stored && !chain.marks.is_woken.load(Relaxed) && chain.shared.outage().is_none() {
+        if is_stored
+            && chain.shared.archive.is_swept()
+            && !chain.marks.is_woken.load(Relaxed)
+            && chain.shared.outage().is_none()
+        {
             state.open.remove(&chain.number);
             drop(state);
             block_in_place(|| chain.store.close());
@@ -426,9 +430,12 @@ impl ChainSet {
             CatalogueChange::Create { number, .. } => {
                 block_in_place(|| self.nest.store(number)?.clear())?;
             }
-            CatalogueChange::Publish(number, _) => self
-                .peek(number)
-                .map_or((), |chain| chain.shared.set_initializing(false)),
+            CatalogueChange::Publish(number, _) => {
+                if let Some(chain) = self.peek(number) {
+                    chain.shared.set_initializing(false);
+                    chain.is_published.store(true, Relaxed);
+                }
+            }
             CatalogueChange::Delete(number) => {
                 let _opening = self.opening.lock();
                 let mut state = self.state.lock();
@@ -448,6 +455,7 @@ impl ChainSet {
                 drop(state);
                 if let Some(chain) = chain {
                     self.close(&chain, "was deleted");
+                    chain.shared.is_deleted.store(true, Relaxed);
                 }
             }
             CatalogueChange::Renew(_) | CatalogueChange::Token(..) => {}
@@ -487,6 +495,22 @@ impl ChainSet {
         chains.iter().try_for_each(|chain| chain.flush())
     }
 
+    /// Returns a snapshot of the store that has all chains after one entry of the log, without their pruned history.
+    pub(super) fn snapshot(&self, main: &Shared) -> Result<ArchiveSnapshot, StartError> {
+        // The applier then waits only for what has come meanwhile.
+        drop(main.archive.swept_snapshot()?);
+        let _paused = self.applying.lock();
+        for (number, _) in main.head().catalogue().iter() {
+            // A chain without entries needs a checkpoint for its instance id.
+            if self.nest.store(number)?.bytes() == 0
+                && let Some(chain) = self.open(main, number)?
+            {
+                chain.flush()?;
+            }
+        }
+        Ok(main.archive.swept_snapshot()?)
+    }
+
     /// Runs `replace`, which replaces the main chain's store, with no chain in memory.
     pub(crate) fn replacing<T>(
         &self,
@@ -510,7 +534,10 @@ impl ChainSet {
                 self.close(&chain, "is being copied from the leader; try again");
             }
         }
-        Ok(replace())
+        let replaced = replace();
+        // The upkeep opens the configured chains again.
+        self.changed.notify_one();
+        Ok(replaced)
     }
 
     /// Serves another member's request to a chain. An empty one reports that its clients use the chain.

@@ -1,25 +1,28 @@
 //! Lets unused chains sleep, and ends those that have expired. One task does that for all chains of a member.
 //!
-//! A member tells the others which chains its clients use. Only the leader postpones an expiry or deletes a chain, by an
-//! entry, and by the cluster's time.
+//! A member tells the others which chains its clients use. A request postpones an expiry before it is served, and the
+//! leader does so for open sockets and filters. Only the leader deletes a chain, by the cluster's time.
 
 use super::{
-    Chains, NamedChain,
-    expiry::{Fate, Watch},
+    ChainError, Chains, NamedChain,
+    expiry::{Fate, Watch, after_use},
 };
 use crate::{
     Replica,
-    api::Backend as _,
+    api::{Backend as _, WriteError},
     message::{self, Request},
     start::Inner,
 };
 use alloy::primitives::Bytes;
 use futures::future::{FutureExt as _, pending, select, select_all};
-use praline_chain::catalogue::{CatalogueChange, Listing};
+use praline_chain::{
+    catalogue::{CatalogueChange, Listing},
+    policy::PolicyChange,
+};
 use std::{
     collections::BTreeMap,
     pin::pin,
-    sync::{Weak, atomic::Ordering::Relaxed},
+    sync::{Arc, Weak, atomic::Ordering::Relaxed},
     time::Duration,
 };
 
@@ -39,13 +42,71 @@ impl Chains {
             return Some(UNPUBLISHED_TTL_MS);
         }
         Some(listing.ttl_ms)
-            .filter(|ttl_ms| *ttl_ms > 0 && !self.settings.configured.contains_key(&listing.name))
+            .filter(|ttl_ms| *ttl_ms > 0 && !self.settings().configured.contains_key(&listing.name))
+    }
+
+    /// Postpones the expiry of a chain that a client uses now, unless it is far enough.
+    pub(super) async fn store_use(&self, number: u64, listing: &Listing) {
+        let now_ms = self.main.0.environment.now_ms();
+        let left_ms = listing.expires_at_ms.saturating_sub(now_ms);
+        if let Some(ttl_ms) = self.ttl_ms(listing).filter(|ttl_ms| left_ms < *ttl_ms) {
+            // After an error, the leader still learns of the use by a report.
+            drop(
+                self.change(CatalogueChange::Renew(vec![(
+                    number,
+                    after_use(now_ms, ttl_ms),
+                )]))
+                .await,
+            );
+        }
+    }
+
+    /// Sets a chain's `ttl`, which counts from now.
+    pub(super) async fn write_lifetime(
+        &self,
+        number: u64,
+        ttl_ms: u64,
+        is_default: bool,
+    ) -> Result<(), WriteError> {
+        let expires_at_ms = after_use(self.main.0.environment.now_ms(), ttl_ms);
+        self.main
+            .write_policy(PolicyChange::Lifetime {
+                number,
+                ttl_ms,
+                is_default,
+                expires_at_ms,
+            })
+            .await
+    }
+
+    /// Gives a changed default to the chains that have no `ttl` of their own.
+    async fn follow_default_ttl(&self) -> Result<(), WriteError> {
+        let (catalogue, ttl_ms) = (
+            Arc::clone(self.main.local().catalogue()),
+            self.settings().ttl_ms,
+        );
+        for (number, listing) in catalogue.iter() {
+            if listing.is_published && listing.ttl_ms != ttl_ms && catalogue.has_default_ttl(number)
+            {
+                self.write_lifetime(number, ttl_ms, true).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Opens the configured chains, because a chain mines at intervals only in the leader's memory.
+    async fn load_configured(&self) {
+        for name in self.settings().configured.keys() {
+            if let Err(error @ ChainError::Damaged(..)) = self.load(name).await {
+                tracing::error!("{error}");
+            }
+        }
     }
 
     /// Returns the time between two reports of a chain's use, and between two looks at it.
     fn period_ms(&self, listing: &Listing) -> u64 {
         (self
-            .settings
+            .settings()
             .idle_ms
             .min(self.ttl_ms(listing).unwrap_or(u64::MAX))
             / 4)
@@ -106,6 +167,8 @@ pub(super) async fn run(main: Weak<Inner>) {
         if chains.main.local().catalogue().iter().next().is_some() {
             events.push(log.changed());
         }
+        chains.set.clock.steady_since_ms(&**environment);
+        chains.load_configured().await;
         let (pause_ms, used) = upkeep.look(&chains);
         let pause_ms = pause_ms
             .into_iter()
@@ -153,14 +216,14 @@ impl Upkeep {
                 || is_used
                 || (has_entries && !leads)
                 || !listing.is_published
-                || !chain.shared.may_sleep.load(Relaxed);
+                || !chain.shared.policy.is_on_demand();
             let needed_ms = before
                 .get(&chain.number)
                 .filter(|_| !is_needed)
                 .copied()
                 .unwrap_or(now_ms);
             self.needed_ms.insert(chain.number, needed_ms);
-            let is_idle = now_ms.saturating_sub(needed_ms) >= chains.settings.idle_ms;
+            let is_idle = now_ms.saturating_sub(needed_ms) >= chains.settings().idle_ms;
             if listing.is_published {
                 // The last block must be stored first, which takes a second.
                 chain.shared.set_initializing(is_idle);
@@ -177,15 +240,19 @@ impl Upkeep {
     /// Postpones the expiry of the used chains, and deletes the expired ones, if this member leads. Returns the time until
     /// the next look.
     async fn expire(&mut self, chains: &Chains, used: &[u64]) -> Option<u64> {
-        let (
-            main,
-            Inner {
-                log, environment, ..
-            },
-        ) = (chains.main.local(), &*chains.main.0);
+        let Inner {
+            log,
+            environment,
+            shared,
+            ..
+        } = &*chains.main.0;
         let watch = Watch::at(self.watch, environment.now_ms(), environment.monotonic_ms());
-        self.watch = log.view().leads().then_some(watch);
+        self.watch = (log.view().leads() && shared.policy.in_force().may_delete).then_some(watch);
         self.watch?;
+        if chains.follow_default_ttl().await.is_err() {
+            return Some(PERIOD_MS_MIN);
+        }
+        let main = chains.main.local();
         let (mut renewed, mut reprieved, mut ended, mut pauses) = (Vec::new(), 0, None, Vec::new());
         for (number, listing) in main.catalogue().iter() {
             let Some(ttl_ms) = chains.ttl_ms(listing) else {

@@ -118,6 +118,7 @@ impl Fetcher {
                 own.set_url(url, self.fork_point()).await?;
                 UpstreamResponse::SetUrl
             }
+            UpstreamQuery::FirstBase(block) => self.own_base(block).await?,
             UpstreamQuery::Base(at, block) => {
                 // Any forwarded call checks that this member's URL leads to the network of the fork.
                 own.call(at, "eth_chainId".to_owned(), "[]".to_owned())
@@ -154,7 +155,7 @@ impl Fetcher {
     }
 
     /// Returns the members that can be reached.
-    fn others(&self) -> Vec<MemberId> {
+    pub(crate) fn others(&self) -> Vec<MemberId> {
         let members = self.log.status().membership.members.into_keys();
         let own_id = self.log.id();
         members
@@ -239,14 +240,14 @@ impl Fetcher {
     /// Prepares a fork: finds the block and reads the facts for its first blocks.
     pub(crate) async fn base(&self, target: ForkTarget) -> Result<Arc<ForkBase>, UpstreamError> {
         let chain = self.shared.head();
-        // Any member can read another block of the same network.
-        if let Some(at) = self
-            .fork_point()
-            .filter(|_| target == block_target(target.block.clone()))
-        {
-            let response = self
-                .query(at, UpstreamQuery::Base(at, target.block))
-                .await?;
+        // Any member can read another block of the same network, and the first one for a member without a URL.
+        let at = self.fork_point();
+        if target == block_target(target.block.clone()) && (at.is_some() || self.own().is_none()) {
+            let query = match at {
+                Some(at) => UpstreamQuery::Base(at, target.block),
+                None => UpstreamQuery::FirstBase(target.block),
+            };
+            let response = self.query(at, query).await?;
             let UpstreamResponse::Base(base) = response else {
                 return Err(unexpected_response());
             };

@@ -49,6 +49,11 @@ pub trait ReplicatedLog: Send + Sync + fmt::Debug + 'static {
     fn check_room(&self) -> Result<(), Rejection> {
         Ok(())
     }
+    /// Does the same for a command that a full chain may still need.
+    #[doc(hidden)]
+    fn check_room_for(&self, _command: &praline_chain::command::Command) -> Result<(), Rejection> {
+        self.check_room()
+    }
     /// Returns Raft's ReadIndex, which covers everything acknowledged before this call. Only the leader can.
     fn read_index(&self) -> BoxFuture<'static, Result<LogIndex, ProposeError>>;
     /// Returns the read index by lease, without a message to the peers.

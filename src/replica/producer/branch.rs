@@ -5,12 +5,11 @@ use super::{Producer, Submission, mine::MiningPlan};
 use crate::{branch::BranchEnvironment, environment::Environment};
 use alloy::consensus::Transaction as _;
 use futures::future::{BoxFuture, FutureExt as _, OptionFuture, select};
-use praline_chain::command::{Cheat, Command, Extension, SHORT_GAS, Write};
-use std::{
-    panic::AssertUnwindSafe,
-    pin::pin,
-    sync::{Arc, atomic::Ordering::Relaxed},
+use praline_chain::{
+    command::{Cheat, Command, Extension, SHORT_GAS, Write},
+    pruning::Window,
 };
+use std::{panic::AssertUnwindSafe, pin::pin, sync::Arc};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// The number of missed empty blocks that are built one by one. More become a range.
@@ -137,14 +136,22 @@ impl Producer {
     pub(super) async fn catch_up_named(&mut self) {
         let Some(chain) = self
             .tip_chain()
-            .filter(|_| self.shared.may_sleep.load(Relaxed))
+            .filter(|_| self.shared.policy.is_on_demand())
         else {
             return;
         };
-        let (interval_ms, last_ms) = (
+        let (interval_ms, mut last_ms) = (
             chain.settings().interval_mining_ms,
             chain.last_entry().created_at_ms,
         );
+        // An outage or a jump of the clock leaves a gap, as on the main chain. Pruning by age finds that, and waits.
+        if let (Some(Window::Seconds(_)), Some(clock), 1..) = (
+            self.shared.kept_history().blocks,
+            &self.shared.clock,
+            last_ms,
+        ) {
+            last_ms = last_ms.max(clock.steady_since_ms(&*self.environment));
+        }
         let count = self
             .environment
             .now_ms()

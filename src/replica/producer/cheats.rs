@@ -51,10 +51,10 @@ impl Producer {
     }
 
     /// Resets the chain. That entry must have the same effect on all members and in all versions, so it restores the
-    /// first settings. Further entries apply the settings of this node's config, and the clock of `--timestamp`.
+    /// first settings. Further entries apply the cluster's settings, and the clock of `--timestamp`.
     pub(super) async fn reset(&mut self, mut submission: Submission) {
         let mut cheats = Vec::new();
-        for cheat in self.shared.after_reset.get().cloned().unwrap_or_default() {
+        for cheat in self.shared.policy.after_reset() {
             let command = Write::Cheat(cheat.clone()).into();
             if versions::outdated(&*self.log, &command).await.is_empty() {
                 cheats.push(cheat);

@@ -307,6 +307,10 @@ impl Producer {
             return;
         }
         self.check_all_urls().await;
+        if self.shared.is_named && self.log.check_room().is_err() {
+            // A follower may have acknowledged a reset that is still in flight here.
+            self.settle().await;
+        }
         let mut group = Vec::new();
         for submission in deduplicated(batch) {
             let Some(submission) = self.skip_decided(submission) else {
@@ -410,7 +414,7 @@ impl Producer {
         }
         if !has_begun
             && !branch::frees_room(&submission.command)
-            && let Err(rejection) = self.log.check_room()
+            && let Err(rejection) = self.log.check_room_for(&submission.command)
         {
             submission.reply.send(Submitted::Rejected(rejection));
             return None;

@@ -1,4 +1,4 @@
-//! Proposes the entries that bound the chain's history, by this leader's config.
+//! Proposes the entries that bound the chain's history, by the cluster's settings.
 
 use super::Producer;
 use crate::{contact::clocks::span_text, log::versions, shared::Shared};
@@ -23,6 +23,7 @@ pub(super) struct LastCheck {
     /// The head's hash; zero if the check must be repeated.
     hash: B256,
     number: u64,
+    keep: KeepHistory,
     /// The time of the next check, on the monotonic clock.
     next_ms: u64,
     /// Whether the log has the warning about older members.
@@ -44,8 +45,8 @@ const WAIT_SECONDS: u64 = 86_400;
 impl Producer {
     /// Returns the config, if this node leads a chain that is bounded and has changed since the last check.
     fn unchecked(&self) -> Option<KeepHistory> {
-        let keep = *self.shared.keep_history.get()?;
-        let is_new = self.tip_chain()?.head().hash != self.pruning.hash;
+        let (head, keep) = (self.tip_chain()?.head(), self.shared.kept_history());
+        let is_new = (head.hash, keep) != (self.pruning.hash, self.pruning.keep);
         (is_new && keep != KeepHistory::default()).then_some(keep)
     }
 
@@ -61,13 +62,16 @@ impl Producer {
 
     /// Moves the chain's horizon if it has more history than the config asks for.
     pub(super) async fn prune_if_due(&mut self) {
+        if self.pruning.keep.blocks.is_some() && self.pruning.keep != self.shared.kept_history() {
+            *self.shared.pruning_warning.lock() = None;
+        }
         let Some(keep) = self.unchecked() else { return };
         let (now_ms, applied) = (self.environment.monotonic_ms(), self.shared.head());
         let (head, last) = (applied.head(), &mut self.pruning);
         if now_ms < last.next_ms && head.header.number < last.number.saturating_add(CHECK_BLOCKS) {
             return;
         }
-        (last.hash, last.number) = (head.hash, head.header.number);
+        (last.hash, last.number, last.keep) = (head.hash, head.header.number, keep);
         last.next_ms = now_ms.saturating_add(CHECK_INTERVAL_MS);
         let keep = self.before_jumps(keep, now_ms);
         if self.due_pruning(keep).is_some() && !self.prune(keep).await {
@@ -104,9 +108,11 @@ impl Producer {
                 held.blocks = Some(Window::Seconds(
                     window.saturating_add(head.timestamp.saturating_sub(jump.from)),
                 ));
+                let name = self.shared.policy.chain_name();
+                let name = name.map(|name| format!("`{name}`: ")).unwrap_or_default();
                 warning = Some(format!(
-                    "the chain's time jumps by {} at block {}, so pruning by age waits for {} (`--prune-wait`). If the time is wrong, \
-                     restart all members without `--keep-history`, and take a backup",
+                    "{name}the chain's time jumps by {} at block {}, so pruning by age waits for {} (`--prune-wait`). If the time is wrong, \
+                     restart a member with `--keep-history all`, and take a backup",
                     span_text(jump.seconds),
                     jump.block,
                     span_text(wait)
@@ -178,12 +184,7 @@ impl Producer {
 
     /// Drops the outcomes of requests that no one repeats any more, if the chain is bounded.
     pub(super) async fn drop_outcomes_if_due(&mut self) {
-        let is_bounded = self
-            .shared
-            .keep_history
-            .get()
-            .is_some_and(|keep| keep.blocks.is_some());
-        if !is_bounded || self.tip.is_none() {
+        if self.tip.is_none() || self.shared.kept_history().blocks.is_none() {
             return self.pruning.outcomes.clear();
         }
         let (now_ms, marks) = (self.environment.monotonic_ms(), &mut self.pruning.outcomes);

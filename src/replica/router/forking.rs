@@ -156,10 +156,10 @@ impl Router {
         }
     }
 
-    /// Applies the settings of this node's config, because a fork restores the first ones. The leader cannot do that
+    /// Applies the cluster's settings, because a fork restores the first ones. The leader cannot do that
     /// as for a plain reset, because a balance needs facts.
     pub(crate) async fn write_after_reset(&self) -> Result<(), WriteError> {
-        for cheat in self.shared.after_reset.get().cloned().unwrap_or_default() {
+        for cheat in self.shared.policy.after_reset() {
             // The fork has happened, so no error may say that nothing was changed.
             match self.write(Write::Cheat(cheat).into()).await {
                 Ok(_) => {}

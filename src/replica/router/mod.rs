@@ -293,8 +293,9 @@ impl Router {
             Either::Left((None, _)) => None,
             Either::Right(((), response)) => Some(response),
         };
-        let may_happen =
-            attempts.may_happen() && !failpoint::is_enabled(Failpoint::UnknownOutcomeDenied);
+        let may_happen = attempts.may_happen()
+            && !self.shared.is_deleted()
+            && !failpoint::is_enabled(Failpoint::UnknownOutcomeDenied);
         let fault = unavailable(&*self.log, &self.shared, may_happen);
         let waited_ms = self.environment.monotonic_ms().saturating_sub(began_ms);
         let mut unfinished = None;
@@ -313,7 +314,9 @@ impl Router {
         tracing::debug!(may_happen, "a write timed out");
         let unconfirmed = self.members.unconfirmed(fault.known_leader, waited_ms);
         Err(WriteError::Unavailable(Unavailable {
-            unfinished: unfinished.or(unconfirmed),
+            unfinished: unfinished
+                .or(unconfirmed)
+                .filter(|_| !self.shared.is_deleted()),
             ..fault
         }))
     }

@@ -2,6 +2,7 @@
 
 use super::Router;
 use crate::{
+    chains::Chains,
     message::{self, Request, Response, Submitted, UpstreamQuery},
     read_index::by_lease,
 };
@@ -84,6 +85,10 @@ impl Router {
         let Some(chains) = &self.shared.chains else {
             return Bytes::new();
         };
+        if !request.is_empty() && self.shared.head().catalogue().get(number).is_none() {
+            // The peer may just have created the chain.
+            drop(self.caught_up().await);
+        }
         chains
             .serve_peer(&self.shared, (number, request), &*self.environment)
             .await
@@ -141,6 +146,7 @@ impl Router {
                 Some(listener) => listener.respond(message).await,
                 None => Bytes::new(),
             }),
+            Ok((Request::Networks, _)) => Response::Networks(Chains::own_networks(&self.shared)),
             Ok((Request::Chain(number, inner), _)) => return self.serve_chain(number, inner).await,
             Ok((Request::ChaosUrls { index, limit_ms }, _)) => {
                 self.wait_for(&self.shared.applied, index, limit_ms).await;

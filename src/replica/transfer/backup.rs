@@ -1,7 +1,7 @@
 //! Writes and reads backups: a chain as one stream of bytes for `praline backup`, `restore`, `replay` and `verify`.
 //!
 //! ```text
-//! "PRALINE BACKUP 1\n", or 2 for a chain of which version 0.2.0 would lose a part, or 3 if 0.3.0 would
+//! "PRALINE BACKUP 1\n", or 2, 3 or 4 for a chain of which version 0.2.0, 0.3.0 or 0.4.0 would lose a part
 //! frame: the manifest, JSON on one line: the chain spec, its head, the log index
 //! frames: the archive's canonical snapshot (see `chain::archive`), pieces of at most 1 MiB, each with its own checksum
 //! frame of length 0
@@ -18,11 +18,12 @@
 //! belong here.
 
 use super::snapshot::{StartError, WireStored, load};
+use crate::chains::cluster_id_of;
 use alloy::primitives::{B256, Keccak256};
 use praline_chain::{
     Chain, CheckpointError, CheckpointSummary,
     appendix::{Appendix, identity::Instance},
-    archive::{Archive, StoreError},
+    archive::{Archive, ArchiveSnapshot, Nest, StoreError},
     catalogue::Catalogue,
     spec::ChainSpec,
     without_plain_keys,
@@ -31,6 +32,7 @@ use praline_consensus::AppliedState;
 use praline_types::{LogIndex, LogPosition, Term};
 use serde::{Deserialize, Serialize};
 use std::{
+    collections::BTreeMap,
     io::{self, Read},
     iter,
     sync::Arc,
@@ -39,6 +41,7 @@ use std::{
 const MAGIC: &[u8; 17] = b"PRALINE BACKUP 1\n";
 const MAGIC_2: &[u8; 17] = b"PRALINE BACKUP 2\n";
 const MAGIC_3: &[u8; 17] = b"PRALINE BACKUP 3\n";
+const MAGIC_4: &[u8; 17] = b"PRALINE BACKUP 4\n";
 /// The magic bytes of a backup of any version.
 pub const FILE_BEGINNING: &[u8; 14] = b"PRALINE BACKUP";
 const HASH_BYTES: usize = 32;
@@ -127,7 +130,16 @@ pub fn backup_of_cluster(
     spec: &ChainSpec,
     cluster: Option<B256>,
 ) -> Result<impl Iterator<Item = io::Result<Vec<u8>>> + Send + use<>, BackupError> {
-    let snapshot = archive.swept_snapshot()?;
+    backup_of_snapshot(&archive.swept_snapshot()?, spec, cluster)
+}
+
+/// Does the same for a [snapshot of all chains](crate::chains::Chains::snapshot).
+#[doc(hidden)]
+pub fn backup_of_snapshot(
+    snapshot: &ArchiveSnapshot,
+    spec: &ChainSpec,
+    cluster: Option<B256>,
+) -> Result<impl Iterator<Item = io::Result<Vec<u8>>> + Send + use<>, BackupError> {
     let checkpoint = snapshot.checkpoint()?.ok_or(BackupError::Empty)?;
     let (stored, _) = WireStored::decode(&checkpoint).map_err(malformed)?;
     let position = stored.applied_state().position.unwrap_or_default();
@@ -144,12 +156,11 @@ pub fn backup_of_cluster(
         rules: public_rules(spec),
     };
     let manifest = serde_json::to_vec(&manifest).map_err(malformed)?;
-    let mut chain = without_plain_keys(&snapshot.whole_checkpoint(&stored.chain)?)?;
-    if let Some(cluster) = cluster {
-        chain = Instance::carry(&chain, cluster)?;
-    }
+    let chain = portable(&snapshot.whole_checkpoint(&stored.chain)?, cluster)?;
     let catalogue = Catalogue::read(&chain)?;
-    let magic = if Appendix::lacks_transactions(&chain)? || catalogue.is_some() {
+    let magic = if Appendix::has_policy(&chain)? {
+        MAGIC_4
+    } else if Appendix::lacks_transactions(&chain)? || catalogue.is_some() {
         MAGIC_3
     } else if Appendix::is_needed_by(&chain)? {
         MAGIC_2
@@ -161,21 +172,30 @@ pub fn backup_of_cluster(
             .as_ref()
             .is_some_and(|catalogue| catalogue.get(number).is_some())
     };
-    let chunks = snapshot.backup_chunks_with(
+    let chunks = snapshot.backup_chunks_of_chains(
         WireStored::portable(position, chain),
         listed,
-        named_without_plain_keys,
+        move |number, stored| portable_named(stored, cluster.map(|id| cluster_id_of(id, number))),
     )?;
     Ok(sealed(*magic, manifest, chunks))
 }
 
-/// Returns a named chain's stored checkpoint with encrypted private keys.
-fn named_without_plain_keys(stored: &[u8]) -> Result<Vec<u8>, StoreError> {
+/// Returns a chain's checkpoint without readable keys, and with what it needs in another cluster.
+fn portable(chain: &[u8], cluster: Option<B256>) -> Result<Vec<u8>, CheckpointError> {
+    let chain = without_plain_keys(chain)?;
+    match cluster {
+        Some(cluster) => Instance::carry(&chain, cluster),
+        None => Ok(chain),
+    }
+}
+
+/// Does the same within the stored checkpoint of a named chain.
+fn portable_named(stored: &[u8], cluster: Option<B256>) -> Result<Vec<u8>, StoreError> {
     let damaged = |error: &dyn std::fmt::Display| {
         StoreError::Backend(format!("a named chain cannot be read: {error}"))
     };
     let (wire, _) = WireStored::decode(stored).map_err(|error| damaged(&error))?;
-    let chain = without_plain_keys(&wire.chain).map_err(|error| damaged(&error))?;
+    let chain = portable(&wire.chain, cluster).map_err(|error| damaged(&error))?;
     Ok(WireStored::encoded(
         wire.applied_state().position,
         Vec::new(),
@@ -283,6 +303,7 @@ pub struct BackupReader<R> {
     input: R,
     manifest: Manifest,
     ended: bool,
+    may_have_chains: bool,
 }
 
 impl<R: Read> BackupReader<R> {
@@ -293,7 +314,7 @@ impl<R: Read> BackupReader<R> {
         if !magic.starts_with(FILE_BEGINNING) {
             return Err(BackupError::NotABackup);
         }
-        if ![MAGIC, MAGIC_2, MAGIC_3].contains(&&magic) {
+        if ![MAGIC, MAGIC_2, MAGIC_3, MAGIC_4].contains(&&magic) {
             return Err(malformed("a newer version has written it"));
         }
         let manifest = read_frame(&mut input, MANIFEST_BYTES_MAX)?;
@@ -302,6 +323,7 @@ impl<R: Read> BackupReader<R> {
             input,
             manifest,
             ended: false,
+            may_have_chains: magic >= *MAGIC_3,
         })
     }
 
@@ -326,6 +348,30 @@ impl<R: Read> BackupReader<R> {
             ))
         })?;
         Ok(())
+    }
+
+    /// Returns the number of the newest block of each named chain, by name. This reads the rest of the backup.
+    #[doc(hidden)]
+    pub fn named_heads(self) -> Result<BTreeMap<String, u64>, BackupError> {
+        let (mut catalogue, mut heads, first) =
+            (None, BTreeMap::new(), self.manifest.rules.genesis.number);
+        if self.may_have_chains {
+            for checkpoint in Nest::checkpoints(self.map(|chunk| chunk.map_err(into_io))) {
+                let (number, stored) = checkpoint?;
+                let chain = WireStored::decode(&stored).map_err(malformed)?.0.chain;
+                match number {
+                    Some(number) => drop(
+                        heads.insert(number, CheckpointSummary::read(&chain)?.head.header.number),
+                    ),
+                    None => catalogue = Catalogue::read(&chain)?,
+                }
+            }
+        }
+        let listings = catalogue.iter().flat_map(|catalogue| catalogue.iter());
+        Ok(listings
+            .filter(|(_, listing)| listing.is_published)
+            .map(|(number, listing)| (listing.name.clone(), *heads.get(&number).unwrap_or(&first)))
+            .collect())
     }
 
     /// Returns the last log position in the backup.

@@ -151,7 +151,9 @@ impl Context {
     /// Passes on an event of a branch or of a named chain.
     pub(crate) fn deliver(self: &Arc<Self>, event: ChainEvent) {
         self.filters.push(&event);
-        report::printing::happened(self, &event);
+        if self.named.as_ref().is_none_or(|chain| chain.is_published()) {
+            report::printing::happened(self, &event);
+        }
         self.events.send(event);
     }
 

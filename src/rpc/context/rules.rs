@@ -1,26 +1,27 @@
-//! Holds the settings that each member has for itself, although a client should not notice which member it reaches.
+//! Holds what a server shows of its member's config, and compares it with those of the other members.
 
 use super::peers::{Message, QUICK, ask_all};
 use futures::StreamExt as _;
 use parking_lot::Mutex;
 use praline_replica::peers::Peers;
 use serde_json::Value;
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::OnceLock};
 
-/// The keys that are compared. The others may name a machine, or be a secret.
-const COMPARED: [&str; 5] = [
-    "server.anonymous",
-    "server.cheats",
-    "server.allow_remote_admin",
-    "server.allow_faults",
-    "storage.keep_history",
-];
+/// The parts of a config that concern other members, by their keys.
+#[derive(Debug)]
+pub(crate) struct SharedConfig {
+    /// The values that a new member's config gets.
+    pub(crate) copied: BTreeMap<String, Value>,
+    /// The values that should be equal at all members that have them.
+    pub(crate) compared: BTreeMap<String, String>,
+}
 
-/// A node's access rules and pruning.
+/// A node's access rules, and the rest of its config.
 #[derive(Debug, Default)]
 pub(crate) struct Rules {
     /// The values by their keys in the config; `null` for one that is not set.
     pub(crate) values: BTreeMap<&'static str, Value>,
+    pub(crate) config: OnceLock<SharedConfig>,
     differences: Mutex<Vec<String>>,
 }
 
@@ -34,16 +35,10 @@ impl Rules {
 
     /// Returns the values that other members compare with theirs.
     pub(crate) fn compared(&self) -> BTreeMap<String, String> {
-        let text = |key| {
-            self.values
-                .get(key)
-                .filter(|value| !value.is_null())
-                .map_or_else(|| "none".to_owned(), Value::to_string)
-        };
-        COMPARED
-            .into_iter()
-            .map(|key| (key.to_owned(), text(key)))
-            .collect()
+        self.config
+            .get()
+            .map(|config| config.compared.clone())
+            .unwrap_or_default()
     }
 
     /// Asks the other members for theirs, and logs new differences.

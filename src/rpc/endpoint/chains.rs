@@ -1,6 +1,7 @@
 //! `chain_*`: further chains of the cluster, each with its own URL at every node.
 
 use super::{
+    Endpoint,
     branches::{self, methods::set_of},
     urls::Urls,
 };
@@ -9,6 +10,7 @@ use crate::{
         Context,
         call::{Call, RpcResult},
         caller::Caller,
+        traces::Deadline,
     },
     methods::table::{Method, methods},
     protocol::{
@@ -103,10 +105,12 @@ pub(crate) async fn open(
     urls.ok_or_else(|| ChainError::Pending(name.to_owned()))
 }
 
-/// Returns the URLs of some chains; without names, of all that the caller reaches, with the main chain.
+/// Returns the URLs of some chains; without names, of all that the caller reaches, with the main chain. The chains
+/// stay awake while the caller keeps their endpoints in `held`.
 pub(super) async fn selected(
     call: &Call,
     names: Option<Vec<String>>,
+    held: &mut Vec<Arc<Endpoint>>,
 ) -> Result<Vec<Arc<Urls>>, RpcError> {
     let chains = of(call)?;
     let mut all = chains.names().await?;
@@ -117,6 +121,7 @@ pub(super) async fn selected(
         call.caller.check_chain(Some(&name))?;
         let urls = open(&chains, call, &name).await?;
         if !selected.iter().any(|earlier| Arc::ptr_eq(earlier, &urls)) {
+            held.push(Arc::clone(&urls.main));
             selected.push(urls);
         }
     }
@@ -241,9 +246,21 @@ async fn copy(
         call.node.limits.dump_bytes(call.group()),
         call.cancel_flag().clone(),
     );
+    let (view, host) = (
+        view.cancelled_by(cancel.clone()),
+        Arc::clone(&call.node.host),
+    );
+    // The request's own time limit cancels the copy, so that no copy silently lacks some traces.
+    let mut limits = call.node.limits.clone();
+    limits.run = std::time::Duration::MAX;
     let work = move || {
+        let stopwatch = Deadline::new(host, &limits, Some(limits.run), cancel);
         let mut json = Limited::new(limit.value);
-        match dump::write(view.chain(), view.archive(), false, &cancel, &mut json) {
+        let options = dump::Options {
+            historical_states: false,
+            fork_flags: None,
+        };
+        match dump::write_traced(&view, options, &stopwatch, &mut json) {
             Ok(()) => Ok(Dump::parse(&json.bytes).map_err(LoadError::from)?),
             Err(DumpError::Write(error)) if error.kind() == ErrorKind::OutOfMemory => {
                 Err(RpcError::server(format!(
@@ -311,9 +328,10 @@ async fn increase_time(
     Number(seconds): Number<u64>,
     names: Option<Vec<String>>,
 ) -> RpcResult {
+    let mut held = Vec::new();
     let all = match (&call.branch, Urls::of(&call), &names) {
         (Some(branch), Some(urls), None) => set_of(&call, &urls, branch),
-        _ => selected(&call, names).await?,
+        _ => selected(&call, names, &mut held).await?,
     };
     let chains = all
         .iter()

@@ -85,6 +85,24 @@ impl Urls {
     }
 }
 
+/// Returns the named chains that another member has in memory. Members of 0.4.0 understand this request, too.
+#[cfg(feature = "server")]
+pub(crate) async fn awake_chains(
+    main: &Arc<crate::context::Context>,
+    peers: &Peers,
+) -> std::collections::BTreeSet<String> {
+    let (call, _cancel) = Call::new(main, "", &Caller::local(main));
+    let message = message(&call, "chain_list", None);
+    let responses: Vec<_> = ask_all::<Outcome>(peers, &message, QUICK).collect().await;
+    let lists = responses
+        .into_iter()
+        .filter_map(|(_, list)| serde_json::from_slice::<Vec<Value>>(&list?.ok()?).ok());
+    let awake = lists.flatten().filter(|chain| chain["asleep"] == false);
+    awake
+        .filter_map(|chain| chain["name"].as_str().map(str::to_owned))
+        .collect()
+}
+
 /// Returns the member that has a name.
 pub(crate) async fn owner(peers: &Peers, name: Name) -> Option<Peer> {
     let message = Message::Has(name);

@@ -8,15 +8,19 @@ use crate::context::{
     host::blocking,
     peers::{Message, Opening, encode},
 };
+use crate::endpoint::relay::awake_chains;
 use alloy::primitives::Bytes;
-use futures::future::BoxFuture;
+use futures::future::{BoxFuture, join_all};
 use praline_net::TaskGroup;
 use praline_replica::{
     api::ChainEvent,
     peers::{Listener, Peers},
 };
 use praline_types::LogIndex;
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{Arc, atomic::Ordering::Relaxed},
+    time::Duration,
+};
 use tokio::{
     runtime::Handle,
     sync::{Notify, Semaphore},
@@ -89,8 +93,39 @@ impl ForMembers {
                 pause = COPY_PAUSES[1].min(pause * 5 / 4);
                 filters.fetch_copy(&self.peers).await;
             }
+            self.copy_filters_of_chains().await;
             self.lacks_filters.notified().await;
         }
+    }
+
+    /// Opens the named chains that may have filters, each of which then fetches its own. Otherwise the filters of a
+    /// quiet chain would end with a rolling restart.
+    async fn copy_filters_of_chains(&self) {
+        let (urls, main) = (&self.shared.urls, self.shared.main());
+        let Some(chains) = main.backend.chains() else {
+            return;
+        };
+        // This member may not have applied the creation of a chain yet.
+        let has_chains = loop {
+            match chains.names().await {
+                Ok(names) => break !names.is_empty(),
+                Err(_) => sleep(COPY_PAUSES[1]).await,
+            }
+        };
+        if has_chains {
+            let copy = async |name: String| {
+                let named = urls.named(&*chains.load(&name).await.ok()?)?;
+                named
+                    .main
+                    .context()
+                    .filters
+                    .until_copied(&self.peers)
+                    .await
+                    .ok()
+            };
+            join_all(awake_chains(main, &self.peers).await.into_iter().map(copy)).await;
+        }
+        self.shared.has_filters_of_chains.store(true, Relaxed);
     }
 
     async fn serve(&self, message: &[u8]) -> Option<Bytes> {

@@ -19,7 +19,7 @@ use crate::{
             request_log::OnRequest,
             usage::{DiskUsage, Usage},
         },
-        rules::Rules,
+        rules::{Rules, SharedConfig},
     },
     endpoint::{registry, urls::Urls},
     server,
@@ -28,7 +28,11 @@ use futures::{FutureExt as _, future::BoxFuture};
 use praline_chain::spec::Measures;
 use praline_replica::api::{Backend, ChainEvent};
 use serde_json::json;
-use std::{collections::BTreeSet, io, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    io,
+    sync::Arc,
+};
 use tokio::sync::{broadcast, watch};
 
 /// Starts a server in front of `backend`.
@@ -74,10 +78,21 @@ impl RpcServer {
     pub fn show_disk(&self, disk: watch::Receiver<DiskUsage>) {
         self.urls.main.node().usage.follow_disk(disk);
     }
+
+    /// Sets the config's values that `praline member add` copies, and those that members compare, once.
+    #[doc(hidden)]
+    pub fn show_config(
+        &self,
+        copied: BTreeMap<String, serde_json::Value>,
+        compared: BTreeMap<String, String>,
+    ) {
+        let config = &self.urls.main.node().rules.config;
+        config.get_or_init(|| SharedConfig { copied, compared });
+    }
 }
 
-/// Returns a server's access rules and its member's pruning, as a config has them.
-fn rules(config: &RpcConfig, backend: &dyn Backend) -> Rules {
+/// Returns a server's access rules , as a config has them.
+fn rules(config: &RpcConfig) -> Rules {
     let list = |allowed: &Allowed| match allowed {
         Allowed::Any => vec!["*".to_owned()],
         Allowed::Only(list) => list
@@ -92,7 +107,7 @@ fn rules(config: &RpcConfig, backend: &dyn Backend) -> Rules {
         Listen::Bound(listener) => listener.local_addr().ok(),
     };
     let is_open = address.is_some_and(|address| !address.ip().is_loopback());
-    let (origins, kept) = (list(&config.origins), backend.kept_history());
+    let origins = list(&config.origins);
     Rules::new([
         ("server.anonymous", json!(config.anonymous)),
         ("server.cheats", json!(config.cheats)),
@@ -109,11 +124,6 @@ fn rules(config: &RpcConfig, backend: &dyn Backend) -> Rules {
             "server.host",
             json!(if is_open { "0.0.0.0" } else { "127.0.0.1" }),
         ),
-        (
-            "storage.keep_history",
-            json!(kept.blocks.map(|window| window.to_string())),
-        ),
-        ("storage.prune_wait_seconds", json!(kept.wait_seconds)),
     ])
 }
 
@@ -154,7 +164,7 @@ pub(crate) async fn serve_where(
         contracts,
         meter,
         peers: backend.peers(),
-        rules: rules(&config, &*backend),
+        rules: rules(&config),
         faults: config.faults.clone(),
         restart: config.restart.take(),
         ..Node::new(config.limits.clone(), host)

@@ -62,6 +62,8 @@ pub(super) struct Common {
     pub(super) backups: Arc<Semaphore>,
     /// The connections of clients that are relayed to other members, or from them.
     pub(super) streams: Arc<Streams>,
+    /// Whether this member has asked the others for the filters of the named chains since its start.
+    pub(super) has_filters_of_chains: std::sync::atomic::AtomicBool,
 }
 
 impl Shared {
@@ -90,6 +92,7 @@ impl Shared {
             remote_permits: Arc::new(Semaphore::new((limits.connections / 2).max(1))),
             backups: Arc::new(Semaphore::new(limits.backups)),
             streams: Streams::new(limits.send),
+            has_filters_of_chains: false.into(),
         });
         let urls = Arc::clone(urls);
         Arc::new(Self { urls, common })

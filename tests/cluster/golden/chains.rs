@@ -1,6 +1,9 @@
 //! Tests the formats of named chains, which came with 0.4.0, and a cluster that still has a member of 0.3.0.
 
-use super::{RECIPIENT, archive, ended, kept_facts, make::pack_dir, old_programs, unpack};
+use super::{
+    RECIPIENT, VERSIONS, archive, ended, kept_facts, make::pack_dir, old_programs_by_flag,
+    release_to_record, unpack,
+};
 use crate::harness::{
     Cluster, Connection, Running,
     network::{DEV, Network, STORE, word},
@@ -14,6 +17,7 @@ use std::{
 
 const NAMES: [&str; 3] = ["plain", "fork", "copy"];
 
+/// Returns the data of an early build of 0.4.0.
 fn data() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cluster/golden/chains-0.4.0.tar.gz")
 }
@@ -43,11 +47,13 @@ async fn facts(node: &mut Running) -> Value {
 
 #[tokio::test]
 #[ignore = "makes golden data"]
-async fn make() {
+async fn make_of_release() {
+    let (old, archive) = release_to_record("chains");
     let (dir, elsewhere) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let mut network = Network::start(elsewhere.path(), &[]).await;
     let networks = format!("--networks=net={}", network.url);
-    let mut node = Running::start(dir.path(), 1, &["--data-dir=data", &networks]).await;
+    let mut node =
+        Running::start_through(&old, dir.path(), 1, &["--data-dir=data", &networks]).await;
     node.ask(
         "cluster_createToken",
         json!([{"name": "ci", "role": "cheat", "only": ["pr-*"]}]),
@@ -86,14 +92,21 @@ async fn make() {
     )
     .unwrap();
     let url = format!("--url=http://127.0.0.1:{}", node.port);
-    ended(&[], dir.path(), &["backup", "chain.backup", &url]).await;
+    ended(&old, dir.path(), &["backup", "chain.backup", &url]).await;
     node.stop().await;
-    pack_dir(dir.path(), &data());
+    pack_dir(dir.path(), &archive);
 }
 
 #[tokio::test]
-async fn named_chains_of_0_4_0_open_and_are_restored_without_their_network() {
-    let dir = unpack(&data());
+async fn named_chains_open_and_are_restored_without_their_network() {
+    open_and_restore(&data()).await;
+    for version in &VERSIONS[5..] {
+        open_and_restore(&archive(version, "chains")).await;
+    }
+}
+
+async fn open_and_restore(archive: &Path) {
+    let dir = unpack(archive);
     let (dir, kept) = (dir.path(), kept_facts(dir.path()));
     assert_eq!(
         [&kept[0][0]["only"][0], &kept[2][2], &kept[3][1]],
@@ -122,7 +135,7 @@ async fn named_chains_of_0_4_0_open_and_are_restored_without_their_network() {
 
 #[tokio::test]
 async fn chains_and_their_tokens_wait_until_each_member_is_upgraded() {
-    for old in old_programs() {
+    for old in old_programs_by_flag("--chains", false).await {
         let old: Vec<&str> = old.iter().map(String::as_str).collect();
         let mut cluster = Cluster::unpacked(&archive("0.1.0", "three"));
         cluster.nodes[2].start_through(&old);

@@ -9,7 +9,7 @@ const ROLES: [&str; 4] = ["admin", "cheat", "read", "send"];
 
 #[tokio::test]
 #[ignore = "makes the data that the other test reads"]
-async fn make() {
+async fn make_of_release() {
     let old = old_programs().pop().expect("PRALINE_OLD names the program");
     let version = std::env::var("PRALINE_GOLDEN").expect("PRALINE_GOLDEN names the directory");
     let dir = tempfile::tempdir().unwrap();

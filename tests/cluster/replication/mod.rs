@@ -12,5 +12,5 @@ mod machines;
 mod majority;
 mod membership;
 mod namespaces;
-mod one_url;
+pub(crate) mod one_url;
 mod writes;

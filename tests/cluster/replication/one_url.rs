@@ -35,7 +35,7 @@ async fn start(storage: &'static str, flags: &[&str]) -> Cluster {
 }
 
 /// Returns the status and the body of the response to a `POST`, or without a body to a `GET`.
-pub(super) async fn http(node: &Node, path: &str, headers: &str, body: &str) -> (u16, String) {
+pub(crate) async fn http(node: &Node, path: &str, headers: &str, body: &str) -> (u16, String) {
     let mut stream = TcpStream::connect(node.rpc).await.unwrap();
     let (verb, length) = (if body.is_empty() { "GET" } else { "POST" }, body.len());
     let head = format!(

@@ -76,10 +76,21 @@ impl ArchiveSnapshot {
         listed: impl Fn(u64) -> bool + Send + 'static,
         convert: fn(&[u8]) -> Result<Vec<u8>, StoreError>,
     ) -> io::Result<Box<dyn Iterator<Item = io::Result<Vec<u8>>> + Send>> {
+        self.backup_chunks_of_chains(checkpoint, listed, move |_, stored| convert(stored))
+    }
+
+    /// Does the same, and gives `convert` the number of each chain.
+    #[doc(hidden)]
+    pub fn backup_chunks_of_chains(
+        &self,
+        checkpoint: Vec<u8>,
+        listed: impl Fn(u64) -> bool + Send + 'static,
+        convert: impl Fn(u64, &[u8]) -> Result<Vec<u8>, StoreError> + Send + 'static,
+    ) -> io::Result<Box<dyn Iterator<Item = io::Result<Vec<u8>>> + Send>> {
         let entries = entries(&*self.source, checkpoint).map_err(io::Error::other)?;
         let entries = entries.filter(|entry| !is_of_requests(entry));
         let entries = entries.filter_map(move |entry| match entry {
-            Ok(entry) => Nest::backed_up(entry, &listed, convert),
+            Ok(entry) => Nest::backed_up(entry, &listed, &convert),
             error => Some(error),
         });
         Ok(Box::new(Chunks::new(Box::new(entries))))

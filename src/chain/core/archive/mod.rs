@@ -169,6 +169,8 @@ pub struct Archive {
     sweeper: Mutex<sweep::Sweeper>,
     /// Whether the store is known to have no entries of named chains that have ended.
     lacks_ended: AtomicBool,
+    /// The archives of the named chains in memory, which are swept with this one.
+    nested: Mutex<Vec<std::sync::Weak<Self>>>,
     trace_cache: Mutex<traces::TraceCache>,
     remembered: remembered::Remembered,
 }
@@ -219,6 +221,7 @@ impl Archive {
             attic: Arc::default(),
             sweeper: Mutex::default(),
             lacks_ended: AtomicBool::new(false),
+            nested: Mutex::default(),
             trace_cache: Mutex::default(),
             remembered: remembered::Remembered::default(),
         }

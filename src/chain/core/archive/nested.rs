@@ -14,6 +14,7 @@ use super::{
     encoding::{corrupt, decode_u64, meta},
     packed::{pack, unpack},
     rows::STEP_ROWS,
+    snapshot,
     store::{
         Batch, Entries, Entry, KeyRange, Order, Store, StoreError, StoreSnapshot, Table, Visit,
     },
@@ -335,17 +336,31 @@ impl Nest {
         );
     }
 
+    /// Returns the checkpoints in the chunks of a snapshot, each with the number of its chain; `None` is the main chain.
+    pub fn checkpoints(
+        chunks: impl Iterator<Item = std::io::Result<Vec<u8>>>,
+    ) -> impl Iterator<Item = Result<(Option<u64>, Vec<u8>), StoreError>> {
+        let checkpoint =
+            |(table, key, value): Entry| match inner_key(&key).filter(|_| table == Table::Meta) {
+                Some((number, inner, meta::CHECKPOINT)) if inner == Table::Meta as u8 => {
+                    Some((Some(number), value))
+                }
+                _ => snapshot::is_checkpoint(table, &key).then_some((None, value)),
+            };
+        snapshot::entries(chunks).filter_map(move |entry| entry.map(checkpoint).transpose())
+    }
+
     /// Returns an entry of the outer store for a backup, unless its chain is not `listed`. A chain's checkpoint passes
     /// through `convert`.
     pub(super) fn backed_up(
         (table, key, value): Entry,
         listed: &dyn Fn(u64) -> bool,
-        convert: fn(&[u8]) -> Result<Vec<u8>, StoreError>,
+        convert: &impl Fn(u64, &[u8]) -> Result<Vec<u8>, StoreError>,
     ) -> Option<Result<Entry, StoreError>> {
         match inner_key(&key).filter(|_| table == Table::Meta) {
             Some((number, ..)) if !listed(number) => None,
-            Some((_, inner, meta::CHECKPOINT)) if inner == Table::Meta as u8 => {
-                Some(convert(&value).map(|value| (table, key, value)))
+            Some((number, inner, meta::CHECKPOINT)) if inner == Table::Meta as u8 => {
+                Some(convert(number, &value).map(|value| (table, key, value)))
             }
             _ => Some(Ok((table, key, value))),
         }
@@ -359,10 +374,38 @@ impl Archive {
         Nest(Arc::clone(&self.store))
     }
 
+    /// Returns the archive of a named chain, whose pruned history [`Self::sweep`] deletes, too.
+    #[doc(hidden)]
+    pub fn open_nested(&self, store: Arc<NestedStore>) -> Arc<Self> {
+        let (archive, mut nested) = (Arc::new(Self::new(store)), self.nested.lock());
+        nested.retain(|other| other.strong_count() > 0);
+        nested.push(Arc::downgrade(&archive));
+        archive
+    }
+
+    /// Does a step for the first named chain that needs one, and returns whether more may be left.
+    pub(super) fn sweep_nested(&self) -> Result<bool, StoreError> {
+        let nested = self.nested.lock().clone();
+        for archive in nested.iter().filter_map(std::sync::Weak::upgrade) {
+            match archive.sweep() {
+                // The store of a chain that has left the memory is closed.
+                Ok(false) | Err(StoreError::Stale) => {}
+                result => return result,
+            }
+        }
+        Ok(false)
+    }
+
     /// Returns whether the store has all that was appended.
     #[doc(hidden)]
     pub fn is_flushed(&self) -> bool {
         self.read().layers().all(|layer| layer.head.is_none())
+    }
+
+    /// Returns whether the next flush removes blocks or versions from the store.
+    #[doc(hidden)]
+    pub fn has_unflushed_revert(&self) -> bool {
+        self.read().layers().any(|layer| layer.revert.is_some())
     }
 
     /// Deletes some entries of chains that have ended, and returns whether more may be left. The caller holds the

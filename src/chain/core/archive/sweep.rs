@@ -52,14 +52,22 @@ impl Archive {
     /// flush does one such step.
     pub fn sweep(&self) -> Result<bool, StoreError> {
         let _one = self.flushing.lock();
-        self.sweep_step()
+        Ok(self.sweep_step()? | self.sweep_nested()?)
+    }
+
+    /// Returns whether the store has no pruned history left.
+    #[doc(hidden)]
+    pub fn is_swept(&self) -> bool {
+        self.sweeper
+            .try_lock()
+            .is_some_and(|sweeper| !sweeper.has_work())
     }
 
     /// Flushes, deletes all pruned history, and returns a snapshot of the rest.
     pub fn swept_snapshot(&self) -> Result<ArchiveSnapshot, StoreError> {
         let _one = self.flushing.lock();
         self.write_layers()?;
-        while self.sweep_step()? {}
+        while self.sweep_step()? | self.sweep_nested()? {}
         self.snapshot()
     }
 

@@ -138,7 +138,7 @@ impl Chain {
 
     /// Returns whether the next entry starts the clock at the genesis block's time.
     fn starts_clock(&self) -> bool {
-        self.version == 0 && self.spec.dev.clock_from_genesis
+        self.spec.dev.clock_from_genesis && self.version == self.housekeeping().timeless_until
     }
 
     /// Starts the clock at the genesis block's time, if the next entry does so.

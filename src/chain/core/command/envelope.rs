@@ -14,6 +14,7 @@ use crate::{
     facts::FactKey,
     history::{History, NoHistory},
     mocks::MockChange,
+    policy::PolicyChange,
     refresh::Refresh,
 };
 use alloy::primitives::{Address, B256, Bytes};
@@ -89,6 +90,9 @@ pub enum Extension {
     /// Moves a fork to a newer block of its network, and keeps its changes.
     #[doc(hidden)]
     Refresh(Arc<Refresh>),
+    /// Changes the settings of the cluster, or what a chain has taken from them.
+    #[doc(hidden)]
+    Policy(Arc<PolicyChange>),
 }
 
 /// A change that a node sends to the leader.
@@ -209,6 +213,7 @@ impl Envelope {
                 | Extension::KeepOutcomes(_)
                 | Extension::Catalogue(_),
             ) => false,
+            Some(Extension::Policy(change)) => change.has_cheats(),
             Some(Extension::FreeCodes(hashes)) => hashes.len() > LONG_CHEATS,
             Some(Extension::Chaos(step)) => matches!(step, ChaosStep::Reorg { .. }),
         }
@@ -240,6 +245,7 @@ impl Chain {
             Extension::Chaos(step) => self.check_chaos(step),
             Extension::Mocks(change) => self.check_mocks(change),
             Extension::Catalogue(change) => self.check_catalogue(change),
+            Extension::Policy(change) => self.check_policy(change),
             Extension::Refresh(refresh) => self.try_refresh(refresh).map(drop),
         }
     }
@@ -279,6 +285,7 @@ impl Chain {
             Extension::Reorg(blocks) => chain.replace_blocks(blocks, history, changes)?,
             Extension::Chaos(step) => chain.apply_chaos(step, history, changes)?,
             Extension::Mocks(change) => chain.apply_mocks(change, changes)?,
+            Extension::Policy(change) => chain.apply_policy(change, history, changes)?,
             Extension::Catalogue(change) => {
                 chain.apply_catalogue(change).map_err(ApplyError::Refused)?;
             }
@@ -291,6 +298,7 @@ impl Chain {
             Extension::DropSnapshots { first, last } => chain.drop_snapshots(*first, *last),
             Extension::SetBlockRules(rules) => chain.appendix.block_rules = *rules,
         }
+        chain.stay_new(self, extension);
         changes.version = chain.version;
         Ok(applied)
     }

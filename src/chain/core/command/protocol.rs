@@ -10,6 +10,7 @@
 //! | 2 | 0.2.0 |
 //! | 3 | 0.3.0 |
 //! | 4 | 0.4.0 |
+//! | 5 | 0.5.0 |
 //!
 //! *Invariant.* No match here has a wildcard arm, so a new variant does not compile before it has a protocol.
 
@@ -124,6 +125,7 @@ impl Command {
             Self::Extension(Extension::KeepOutcomes(_)) => since(4, "drop old outcomes"),
             Self::Extension(Extension::Catalogue(_)) => since(4, "run several chains"),
             Self::Extension(Extension::Refresh(_)) => since(4, "move a fork with its changes"),
+            Self::Extension(Extension::Policy(_)) => since(5, "change the settings of a chain"),
         }
     }
 
@@ -152,6 +154,7 @@ impl Command {
                 | Extension::Notice(_)
                 | Extension::KeepOutcomes(_)
                 | Extension::Catalogue(_)
+                | Extension::Policy(_)
                 | Extension::Refresh(_),
             ) => {
                 return None;

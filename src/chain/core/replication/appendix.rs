@@ -8,7 +8,11 @@
 
 pub mod identity;
 
-use super::catalogue::Catalogue;
+use super::{
+    catalogue::Catalogue,
+    policy::{Adopted, Policy},
+    startup::Housekeeping,
+};
 use crate::BlockRules;
 use identity::{Instance, RandomAccounts};
 use serde::{Deserialize, Serialize};
@@ -40,6 +44,15 @@ pub struct Appendix {
     /// The named chains of the cluster.
     #[serde(skip_serializing_if = "Catalogue::is_empty")]
     pub(crate) catalogue: Arc<Catalogue>,
+    /// The settings of the cluster.
+    #[serde(skip_serializing_if = "Policy::is_empty")]
+    pub(crate) policy: Arc<Policy>,
+    /// What this chain has taken from them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) adopted: Option<Arc<Adopted>>,
+    /// The entries that have left the chain new. A member that drops this only takes the chain for a used one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) housekeeping: Option<Housekeeping>,
 }
 
 impl crate::Chain {

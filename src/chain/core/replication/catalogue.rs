@@ -9,7 +9,10 @@ use crate::{
     tokens::{Token, TokenChange},
 };
 use serde::{Deserialize, Serialize};
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 /// The name that stands for the main chain, and for its upstream network.
 pub const MAIN: &str = "main";
@@ -167,6 +170,9 @@ pub struct Catalogue {
     chains: BTreeMap<u64, Arc<Listing>>,
     /// The scopes of tokens, by their names.
     scopes: BTreeMap<String, Scope>,
+    /// The chains whose `ttl` is the cluster's default.
+    #[serde(rename = "defaultTtl", skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) default_ttl: BTreeSet<u64>,
 }
 
 impl Catalogue {
@@ -195,6 +201,34 @@ impl Catalogue {
     /// Returns the scope of a token; `None` if it reaches all chains.
     pub fn scope(&self, token: &str) -> Option<&Scope> {
         self.scopes.get(token)
+    }
+
+    /// Returns whether a chain's `ttl` changes with the cluster's default.
+    pub fn has_default_ttl(&self, number: u64) -> bool {
+        self.default_ttl.contains(&number)
+    }
+
+    pub(super) fn set_lifetime(
+        &mut self,
+        number: u64,
+        ttl_ms: u64,
+        is_default: bool,
+        expires_at_ms: u64,
+    ) {
+        let is_new = self
+            .get(number)
+            .is_some_and(|listing| !listing.is_published);
+        if !is_default {
+            self.default_ttl.remove(&number);
+        } else if is_new {
+            self.default_ttl.insert(number);
+        } else if !self.has_default_ttl(number) {
+            // A client has given the chain its own `ttl` meanwhile.
+            return;
+        }
+        self.change(number, |listing| {
+            (listing.ttl_ms, listing.expires_at_ms) = (ttl_ms, expires_at_ms)
+        });
     }
 
     fn change(&mut self, number: u64, change: impl FnOnce(&mut Listing)) {
@@ -254,7 +288,10 @@ impl Chain {
                     });
                 }
             }
-            CatalogueChange::Delete(number) => drop(catalogue.chains.remove(number)),
+            CatalogueChange::Delete(number) => {
+                catalogue.chains.remove(number);
+                catalogue.default_ttl.remove(number);
+            }
             CatalogueChange::Token(token, scope) => {
                 self.tokens.apply(&TokenChange::Create(token.clone()))?;
                 catalogue.scopes.insert(token.name.clone(), scope.clone());

@@ -267,6 +267,8 @@ impl CheckpointSummary {
 pub fn without_plain_keys(checkpoint: &[u8]) -> Result<Vec<u8>, CheckpointError> {
     let (mut wire, fork) = decode(checkpoint)?;
     wire.settings.keyring = wire.settings.keyring.encrypted();
+    wire.appendix.policy = Arc::new(wire.appendix.policy.for_backup());
+    wire.appendix.adopted = None;
     encode(&wire, fork.as_ref()).map_err(malformed)
 }
 
@@ -286,8 +288,15 @@ impl Appendix {
     /// Returns whether the chain of a checkpoint would be another one without its appendix, which version 0.2.0 drops.
     pub fn is_needed_by(checkpoint: &[u8]) -> Result<bool, CheckpointError> {
         let mut appendix = decode(checkpoint)?.0.appendix;
-        appendix.instance = None;
+        (appendix.instance, appendix.housekeeping) = (None, None);
         Ok(appendix != Self::default())
+    }
+
+    /// Returns whether a checkpoint has settings of its cluster, which version 0.4.0 drops.
+    #[doc(hidden)]
+    pub fn has_policy(checkpoint: &[u8]) -> Result<bool, CheckpointError> {
+        let appendix = decode(checkpoint)?.0.appendix;
+        Ok(!appendix.policy.is_empty() || !appendix.catalogue.default_ttl.is_empty())
     }
 
     /// Returns whether the chain of a checkpoint has blocks without their transactions, which version 0.3.0 takes for damage.
@@ -419,7 +428,7 @@ impl Chain {
         } else {
             (Sessions::from_list(wire.sessions), wire.kv_entries)
         };
-        let chain = Self {
+        let mut chain = Self {
             genesis_hash: configured,
             head: head(&wire.head, base.as_deref())?,
             hashes: wire.hashes.into_iter().collect(),
@@ -440,6 +449,7 @@ impl Chain {
                 .map_or_else(|| Arc::clone(&spec), |base| Arc::new(base.rules(&spec))),
             fork: base.map(|base| Arc::new(Fork::new(base, spec))),
         };
+        chain.follow_adopted();
         archive.resume(&chain);
         Ok(chain)
     }

@@ -8,6 +8,7 @@ pub(crate) mod checkpoint;
 pub(crate) mod divergence;
 pub(crate) mod footprint;
 pub mod kv;
+pub mod policy;
 pub(crate) mod positions;
 pub mod session;
 pub mod startup;

@@ -4,7 +4,7 @@
 //! no member infers from the chain's content what is left to do, and reverts and resets do not make a flag act again.
 //!
 //! *Invariant.* A chain is initialized only while it has no writes but those of its claims. Any other write ends the
-//! claim, because initializing would remove that write. Facts of a fork change nothing, and do not count.
+//! claim, because initializing would remove that write. Facts of a fork and the cluster's housekeeping do not count.
 
 #[cfg(test)]
 mod tests;
@@ -13,7 +13,7 @@ use crate::{
     ApplyError, Chain, Rejection,
     archive::StateChanges,
     cheats::time::offset,
-    command::{Body, Cheat, Entry, SettingsChange, StartStep},
+    command::{Body, Cheat, Entry, Extension, SettingsChange, StartStep},
     facts::FactKey,
     history::History,
     state::StateRead as _,
@@ -66,6 +66,18 @@ pub struct Claim {
     pub active_at_ms: u64,
 }
 
+/// The entries about the cluster's settings and named chains that the main chain has had before its first write.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Housekeeping {
+    /// Their number.
+    entries: u64,
+    /// The request of the last one.
+    newest: Option<RequestId>,
+    /// The version up to which the chain has had only entries about settings, which do not start its clock.
+    pub(crate) timeless_until: u64,
+}
+
 impl Claim {
     /// Returns whether the start has not written for [`STALLED_MS`].
     pub fn is_stalled(&self, now_ms: u64) -> bool {
@@ -116,9 +128,35 @@ impl Chain {
     /// Returns whether a start may still initialize the chain. Blocks that were mined at intervals do not prevent that.
     pub fn is_new(&self) -> bool {
         match self.startup.filling {
-            Filling::Unclaimed => self.sessions.newest().is_none(),
+            Filling::Unclaimed => self.sessions.newest() == self.housekeeping().newest,
             Filling::Claimed(_) | Filling::Abandoned => true,
             Filling::Finished | Filling::Overtaken => false,
+        }
+    }
+
+    /// Returns whether the chain has had no entries but the cluster's housekeeping, not even blocks at intervals.
+    #[doc(hidden)]
+    pub fn is_untouched(&self) -> bool {
+        self.version == self.housekeeping().entries
+    }
+
+    pub(crate) fn housekeeping(&self) -> Housekeeping {
+        self.appendix.housekeeping.unwrap_or_default()
+    }
+
+    /// Leaves the chain as new as it was `before` an extension whose effect a start would not remove.
+    pub(crate) fn stay_new(&mut self, before: &Self, extension: &Extension) {
+        let is_policy = matches!(extension, Extension::Policy(change) if !change.has_cheats());
+        if !before.is_new() || !(is_policy || matches!(extension, Extension::Catalogue(_))) {
+            return;
+        }
+        self.startup.filling = before.startup.filling;
+        let record = self.appendix.housekeeping.get_or_insert_default();
+        record.entries += 1;
+        record.newest = self.sessions.newest();
+        if is_policy && record.timeless_until == before.version {
+            record.timeless_until = self.version;
+            self.settings.time_offset_seconds = before.settings.time_offset_seconds;
         }
     }
 
@@ -136,19 +174,19 @@ impl Chain {
             }
             StartStep::Finish | StartStep::Abandon => self.is_claimed_by(request),
             StartStep::Imported { .. } => true,
-            StartStep::Configure(change) => {
-                let keys = change
-                    .funded
-                    .iter()
-                    .map(|account| FactKey::Account(account.0));
-                let missing: Vec<_> = keys.filter(|key| self.state.lacks(key)).collect();
-                if !missing.is_empty() {
-                    return Err(Rejection::MissingFacts(missing));
-                }
-                true
-            }
+            StartStep::Configure(change) => return self.check_funding(change),
         };
         is_allowed.then_some(()).ok_or_else(taken)
+    }
+
+    /// Checks that a fork knows the accounts that a change funds.
+    pub(super) fn check_funding(&self, change: &SettingsChange) -> Result<(), Rejection> {
+        let keys = (change.funded.iter()).map(|account| FactKey::Account(account.0));
+        let missing: Vec<_> = keys.filter(|key| self.state.lacks(key)).collect();
+        missing
+            .is_empty()
+            .then_some(())
+            .ok_or(Rejection::MissingFacts(missing))
     }
 
     /// Applies a step. `self.version` is already incremented.
@@ -176,7 +214,11 @@ impl Chain {
             StartStep::Finish => self.startup.filling = Filling::Finished,
             StartStep::Abandon => self.startup.filling = Filling::Abandoned,
             StartStep::Imported { file } => self.startup.imported = Some(*file),
-            StartStep::Configure(change) => self.configure(change, history, changes)?,
+            StartStep::Configure(change) => {
+                if self.startup.settings.replace(change.digest) != Some(change.digest) {
+                    self.apply_settings(change, history, changes)?;
+                }
+            }
         }
         Ok(())
     }
@@ -196,15 +238,12 @@ impl Chain {
         Ok(())
     }
 
-    fn configure(
+    pub(super) fn apply_settings(
         &mut self,
         change: &SettingsChange,
         history: &dyn History,
         changes: &mut StateChanges,
     ) -> Result<(), ApplyError> {
-        if self.startup.settings.replace(change.digest) == Some(change.digest) {
-            return Ok(());
-        }
         for cheat in change.cheats.iter().cloned().chain(self.funding(change)) {
             // A revert within the entry would be a second history.
             let reverts = cheat.needs_history() || matches!(cheat, Cheat::Revert { .. });
@@ -214,6 +253,21 @@ impl Chain {
             }
         }
         Ok(())
+    }
+
+    /// Returns why the chain skips some cheats of a change. Those about accounts depend on each other, so they cannot be
+    /// checked one by one.
+    #[doc(hidden)]
+    pub fn skipped_settings(&self, change: &SettingsChange) -> impl Iterator<Item = Rejection> {
+        let settings = change.cheats.iter().filter(|cheat| {
+            !matches!(
+                cheat,
+                Cheat::AddAccount { .. }
+                    | Cheat::UnlockAccount { .. }
+                    | Cheat::RemoveAccount { .. }
+            )
+        });
+        settings.filter_map(|cheat| self.check_cheat(cheat).err())
     }
 
     /// Returns the cheats that fund those new dev accounts that this chain has not used.

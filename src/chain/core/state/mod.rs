@@ -62,7 +62,7 @@ pub enum StateError {
     Store(#[from] crate::store_error::StoreError),
     /// The block comes from a dump without its state.
     #[error(
-        "the state of block {0} is not known: it was loaded from a dump without historical states (dump with `--preserve-historical-states`), or was pruned since its load"
+        "the state of block {0} is not known: it was copied from another chain, or loaded from a dump without historical states (dump with `--preserve-historical-states`), or was pruned since its load"
     )]
     Unknown(u64),
 }

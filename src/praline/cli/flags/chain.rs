@@ -44,7 +44,7 @@ pub(in crate::cli) struct CreateFlags {
     /// Seconds between its blocks [default: a block for each transaction]
     #[arg(long, value_name = "SECONDS")]
     pub(in crate::cli) block_time: Option<f64>,
-    /// Seconds without clients after which it is deleted; 0: never [default: the node's, a week]
+    /// Seconds without clients after which it is deleted; 0: never. This also changes an existing chain [default: the cluster's, a week]
     #[arg(long, value_name = "SECONDS")]
     pub(in crate::cli) ttl: Option<u64>,
     /// Print ETH_RPC_URL=… and CHAIN_ID=…, for the environment of a CI job

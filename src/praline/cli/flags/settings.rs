@@ -166,7 +166,7 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
     ]),
     ("State", Of::Nodes, &[
         ("storage.ephemeral=false storage.data_dir", "--data-dir --db <DIR>", "Data directory; the chain in it continues at the next start [default: a temporary directory; `praline node`: .praline beside the config]"),
-        ("storage.keep_history", "--keep-history <BLOCKS|DURATION>", "Keep this many blocks, or those of this time, such as 7d; older blocks, receipts and states are deleted [default: keep all]"),
+        ("storage.keep_history", "--keep-history <BLOCKS|DURATION>", "Keep this many blocks, or those of this time, such as 7d; older blocks, receipts and states are deleted [default: all]"),
         ("storage.prune_wait_seconds", "--prune-wait <SECONDS>", "Time for which pruning by age waits after a jump of the chain's time [default: 86400]"),
         ("storage.prune_history", "--prune-history [STATES=0]", "Keep the newest state and this many before it, as anvil does [default: keep all]"),
         ("storage.transaction_block_keeper", "--transaction-block-keeper <BLOCKS>", "As in anvil, keep the transactions and receipts of this many blocks"),

@@ -1,6 +1,8 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
+use crate::config::ClusterConfig;
+use toml::Table;
 
 const BASE: &str = "\
 [chain]
@@ -22,6 +24,7 @@ fn base(text: &str) -> Base {
     Base {
         name: "`lab.toml`".to_owned(),
         file: None,
+        is_named: true,
         table: text.parse().unwrap(),
     }
 }
@@ -43,6 +46,8 @@ fn identity_of(config: &ClusterConfig) -> Identity {
         founders: config.initial_members_digest(),
         genesis_timestamp: config.chain.genesis.timestamp,
         first_rules: None,
+        member_config: None,
+        settings: None,
     }
 }
 

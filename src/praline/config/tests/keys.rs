@@ -1,7 +1,11 @@
 //! Tests that each config key is documented and validated, and that paths are relative to the file.
 
 use super::*;
-use crate::config::ColorChoice;
+use crate::config::{
+    ColorChoice,
+    owners::{Owner, setting_of},
+};
+use praline_chain::policy::spec::has_setting;
 
 /// serde names all keys of a table in the error for an unknown key.
 #[test]
@@ -29,6 +33,15 @@ fn every_key_is_explained_in_the_shipped_config_or_with_the_limits() {
                 explained || limits.contains(&format!("| `{key}` |")),
                 "`{key}` of `[{table}]` is neither in chain-config/cluster.toml nor in docs/limits.md"
             );
+            let owner = Owner::of(table, key)
+                .unwrap_or_else(|| panic!("`{table}.{key}` has no row in owners.rs"));
+            if ["chain", "mining", "accounts"].contains(&table) {
+                assert_eq!(
+                    owner == Owner::Log,
+                    has_setting(&setting_of(table, key)),
+                    "{table}.{key}"
+                );
+            }
             count += 1;
         }
     }
@@ -115,5 +128,31 @@ fn files_of_a_process_are_where_the_config_is() {
         plain.cluster_id(),
         config.cluster_id(),
         "nodes may differ in these"
+    );
+}
+
+#[test]
+fn a_config_declares_only_the_settings_that_it_mentions() {
+    let mentioned = |text: &str, flags: Settings| {
+        serde_json::json!(
+            crate::config::Config::parse(text, None, &flags)
+                .unwrap()
+                .declaration()
+                .mentioned
+        )
+    };
+    assert_eq!(
+        mentioned(BUILTIN_CONFIG, Settings::default()),
+        serde_json::json!({})
+    );
+    let text = "[cluster]\nchains_max = 5\nchain_idle_seconds = 9\n[storage]\nkeep_history = \"all\"\n\
+                [networks]\nbase = \"https://base.example/KEY\"\n[chains.a]\nkeep_history = \"7d\"\n[chains.b]";
+    let expected = serde_json::json!({
+        "cluster.chains_max": 5, "storage.keep_history": null, "chains.a": true, "chains.a.keep_history": "7d", "chains.b": true,
+        "mining.mode": {"automine": false, "interval_ms": 500},
+    });
+    assert_eq!(
+        mentioned(text, [("mining.interval_ms", "500")].into()),
+        expected
     );
 }

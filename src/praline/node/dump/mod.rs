@@ -47,6 +47,8 @@ pub struct DumpFiles {
     pub fork_facts: Option<PathBuf>,
     /// The digest of this run's fork flags.
     fork_flags: Option<B256>,
+    /// The block that those flags name.
+    pinned_block: Option<u64>,
     /// The last dumps. The writer of the next one holds the lock.
     last: Arc<Mutex<LastDumps>>,
 }
@@ -129,6 +131,7 @@ impl From<&FilesConfig> for DumpFiles {
             historical_states: files.preserve_historical_states,
             fork_facts: files.fork_facts.clone(),
             fork_flags: None,
+            pinned_block: None,
             last: Arc::default(),
         }
     }
@@ -140,6 +143,7 @@ impl DumpFiles {
     pub(super) fn of(config: &ClusterConfig, dir: Option<&Path>) -> Self {
         Self {
             fork_flags: Some(forking::digest_of_flags(config)),
+            pinned_block: (config.fork.target.block.as_ref()).and_then(|block| block.parse().ok()),
             ..Self::from(&config.files).recorded_in(dir)
         }
     }

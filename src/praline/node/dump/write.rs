@@ -17,10 +17,11 @@ use praline_chain::{
     Chain,
     archive::Archive,
     cancel::NEVER_CANCELLED,
+    catalogue::Catalogue,
     dump::{self, DumpError},
     view::View,
 };
-use praline_replica::api::Backend;
+use praline_replica::api::{Backend, ChainEvent};
 use praline_types::task::block_in_place;
 use std::{
     fs::{self, File},
@@ -28,7 +29,10 @@ use std::{
     path::Path,
     sync::Arc,
 };
-use tokio::sync::OwnedMutexGuard;
+use tokio::sync::{
+    OwnedMutexGuard,
+    broadcast::{Receiver, error::RecvError},
+};
 
 /// A snapshot of a member's chain, with its blocks. It outlives the member.
 #[derive(Clone, Debug)]
@@ -60,6 +64,33 @@ impl DumpFiles {
             return Ok(());
         };
         check_target(&path).map_err(|source| DumpFileError::Place { path, source })
+    }
+
+    /// Warns of each named chain as soon as it exists, because a dump has only the main chain.
+    pub(in crate::node) async fn warn_of_named_chains(
+        &self,
+        backend: &dyn Backend,
+        mut events: Receiver<ChainEvent>,
+        printer: &Printer,
+    ) {
+        let Some(path) = &self.dump else { return };
+        let mut known = Arc::default();
+        loop {
+            let before: Arc<Catalogue> =
+                std::mem::replace(&mut known, Arc::clone(backend.local().catalogue()));
+            for (number, listing) in known.iter().take_while(|_| !Arc::ptr_eq(&before, &known)) {
+                if listing.is_published && before.get(number).is_none_or(|old| !old.is_published) {
+                    printer.warning(&format!(
+                        "the chain `{}` will not be saved in `{}`, which holds only the main chain; `--data-dir` and `praline backup` keep all chains",
+                        listing.name,
+                        path.display()
+                    ));
+                }
+            }
+            if let Err(RecvError::Closed) = events.recv().await {
+                return;
+            }
+        }
     }
 
     /// Returns whether the end of the run writes a file.
@@ -155,6 +186,14 @@ impl DumpFiles {
         let (Some(path), Some(record)) = (&self.fork_facts, source.chain.fork_record()) else {
             return Ok(());
         };
+        let number = record.base.header.number;
+        if let Some(pinned) = self.pinned_block.filter(|pinned| *pinned != number) {
+            // The next start with these flags would refuse the file.
+            if let Some(printer) = printer {
+                printer.warning(&format!("`{}` was not updated: it is for block {pinned}, and the fork has moved to block {number}", path.display()));
+            }
+            return Ok(());
+        }
         let record = Arc::new(record);
         let shared = Arc::clone(&record);
         let writing = self.write(path, move |out| {

@@ -19,7 +19,7 @@ use std::{sync::Arc, time::Duration};
 /// The pause before a member tries again to create a chain, if other members may start later.
 const FAILURE_PAUSE: Duration = Duration::from_secs(10);
 
-/// Returns the settings. The networks share the timeouts and the cache of `[fork]`, and not its headers, which may be secret.
+/// Returns the member's own settings. The networks share the timeouts and the cache of `[fork]`, and not its headers, which may be secret.
 pub(in crate::node) fn settings(config: &Config) -> ChainSettings {
     let (own, usual) = (&config.chains, ChainSettings::default());
     let options = Options {
@@ -37,25 +37,10 @@ pub(in crate::node) fn settings(config: &Config) -> ChainSettings {
             Arc::new(Client::new(network.0.clone(), options.clone())) as Arc<dyn Upstream>,
         )
     });
-    let kept = |window| {
-        let mut history = config.local.history;
-        history.keep = Some(window);
-        history.kept()
-    };
-    let milliseconds = |seconds: u64| seconds.saturating_mul(1000);
     ChainSettings {
         networks: networks.collect(),
-        configured: own
-            .configured
-            .iter()
-            .map(|(name, chain)| (name.clone(), chain.keep.map(kept)))
-            .collect(),
-        count_max: own
-            .count_max
-            .map_or(usual.count_max, |count| count as usize),
-        bytes_max: own.bytes_max.unwrap_or(usual.bytes_max),
-        idle_ms: own.idle_seconds.map_or(usual.idle_ms, milliseconds),
-        ttl_ms: own.ttl_seconds.map_or(usual.ttl_ms, milliseconds),
+        idle_ms: (own.idle_seconds).map_or(usual.idle_ms, |seconds| seconds.saturating_mul(1000)),
+        ..usual
     }
 }
 

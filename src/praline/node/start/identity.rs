@@ -66,7 +66,7 @@ type Funds = Vec<Option<GenesisAccount>>;
 #[derive(derive_more::Debug)]
 #[debug("Phrase({source:?})")]
 pub(super) struct Phrase {
-    source: Mnemonic,
+    pub(super) source: Mnemonic,
     /// The accounts that this start proposes, if its phrase is a random one.
     own: Option<Arc<RandomAccounts>>,
     /// Whether the start must hear from the cluster before it knows its accounts.

@@ -185,7 +185,7 @@ impl InitialData {
         loop {
             let chain = wait_for_chain(backend).await.map_err(DumpFileError::from)?;
             // On a restart, blocks from interval mining also count as an existing chain.
-            let has_blocks = chain.startup().filling == Filling::Unclaimed && chain.version() > 0;
+            let has_blocks = chain.startup().filling == Filling::Unclaimed && !chain.is_untouched();
             if !chain.is_new() || (has_blocks && !self.is_first_start) {
                 return Ok(None);
             }
@@ -277,11 +277,11 @@ impl InitialData {
         let joining = async {
             while let Some(chain) = self.wait_for_turn(initializer).await? {
                 // Mark the chain as abandoned, so that the next start loads the repaired file despite interval mining.
-                if chain.version() == 0 {
+                if chain.is_untouched() {
                     initializer.mark_abandoned(&chain).await?;
                 }
                 // A chain with blocks and no claim existed before this start.
-                if chain.version() > 0 && chain.startup().filling == Filling::Unclaimed {
+                if !chain.is_untouched() && chain.startup().filling == Filling::Unclaimed {
                     break;
                 }
                 tokio::time::sleep(RETRY_PAUSE).await;

@@ -12,6 +12,7 @@ pub(super) mod genesis;
 mod identity;
 mod initialize;
 mod plan;
+mod policy;
 pub(super) mod settings;
 
 use super::{
@@ -22,7 +23,7 @@ use super::{
     engine::{EngineThread, run_long},
     forking,
     listeners::{Listeners, PortChoice},
-    nodes::{Nodes, Shared},
+    nodes::{Declared, Nodes, Shared},
     offline::restore::restore_for_start,
     slot::{self, Slot},
 };
@@ -34,7 +35,9 @@ pub(crate) use identity::Mnemonic;
 use identity::Phrase;
 pub(super) use initialize::InitialData;
 use plan::{Scope, StartPlan, plan};
+use praline_chain::policy::Declaration;
 use praline_net::LocalPeers;
+use praline_replica::api::Backend as _;
 use praline_types::task::set_blocking_runner;
 use settings::Changes;
 use std::{path::PathBuf, sync::Arc, time::Duration};
@@ -104,7 +107,7 @@ pub(crate) async fn start(
         config,
         cluster,
         root,
-        has_accounts: !phrase.is_open(),
+        declared: None,
         is_forked_by_other: false,
     };
     let (rows, members) = start_members(&shared, slots, &surveys).await?;
@@ -115,13 +118,19 @@ pub(crate) async fn start(
             let is_late = initial_data
                 .initialize(&shared.config, replica, &dumps, printer)
                 .await?;
-            let config = configure(&shared, member, &surveys, phrase, changes).await?;
-            Ok((is_late, config))
+            let configured =
+                configure(&shared, (member, &members), &surveys, phrase, changes).await?;
+            Ok((is_late, configured))
         };
         let initialized = while_initializing(&shared, &members, Box::pin(initialization)).await?;
-        (shared.is_forked_by_other, shared.config) = initialized;
+        let (is_late, (config, declaration)) = initialized;
+        shared.is_forked_by_other = is_late;
+        shared.declared = Some(Declared {
+            declaration,
+            compared: config.compared_keys(),
+        });
+        shared.config = policy::with_settings_in_force(config, replica);
     }
-    shared.has_accounts = true;
     for member in &members {
         shared.complete(member);
     }
@@ -176,19 +185,20 @@ fn decide(
     }
 }
 
-/// Brings the chain in line with the config, and returns the config with its final accounts.
+/// Brings the chain in line with the config, through one of the members. Returns the config with its final accounts, and
+/// what it declares.
 async fn configure(
     shared: &Shared,
-    member: &Member,
+    (member, members): (&Member, &[Member]),
     surveys: &[DirSurvey],
     mut phrase: Phrase,
     changes: Option<Changes>,
-) -> Result<Config, NodeError> {
+) -> Result<(Config, Declaration), NodeError> {
     let (printer, is_alone) = (&shared.printer, shared.root.is_none());
     let replica = member.backend();
     if shared.config.founders.is_some() && !surveys.iter().any(DirSurvey::is_used) {
         // The banner of an added member describes the cluster's chain, if that comes in time.
-        drop(praline_replica::api::Backend::read(replica).await);
+        drop(replica.read().await);
     }
     if is_alone {
         tokio::spawn(identity::until_upgraded(member.consensus.clone()));
@@ -202,21 +212,33 @@ async fn configure(
         Some((config, changes)) => (config, changes),
         None => (shared.config.clone(), changes),
     };
+    let ids = members.iter().map(|member| member.backend().status().node);
+    let declaration = policy::declaration(&config, ids.collect(), phrase.source);
+    for member in members {
+        member.backend().declare_config(declaration.clone());
+    }
+    // A used log may have entries about settings that are not applied yet.
+    let must_share = replica.has_unshared_config() || surveys.iter().any(DirSurvey::is_used);
     let paths = surveys.iter().map(|survey| survey.path.clone()).collect();
     let (replica, printer) = (replica.clone(), printer.clone());
-    let consensus = is_in_background.then(|| member.consensus.clone());
+    let consensus = member.consensus.clone();
     let applying = Box::pin(async move {
         if let Some(changes) = changes {
-            changes.apply(replica.clone(), paths, printer).await;
+            changes.apply(replica.clone(), paths, printer.clone()).await;
         }
-        phrase.share(replica, consensus).await;
+        if must_share {
+            policy::share(replica.clone(), consensus.clone(), printer).await;
+        }
+        phrase
+            .share(replica, is_in_background.then_some(consensus))
+            .await;
     });
     if is_in_background {
         tokio::spawn(applying);
     } else {
         applying.await;
     }
-    Ok(config)
+    Ok((config, declaration))
 }
 
 /// Locks the members' directories and binds their sockets. A backup is restored into the directories.

@@ -2,12 +2,11 @@
 //!
 //! Entries of the log must have the same effect on all members and at each replay. So a chain keeps its initial chain
 //! spec (`rules.json`), also with another config. A config for another chain is refused with the difference. Mining,
-//! prices, accounts and unlocking may change from start to start: the differences from the last start (`settings.json`)
-//! become one entry of the log, which has an effect once, however many members restart with that config. A restart with
-//! the same config changes nothing, so settings that clients have made stay. A reset restores the initial settings, and
-//! is followed by the differences from those.
+//! prices, accounts and unlocking may change from start to start, through the cluster's [policy](super::policy).
 //!
-//! Settings that only matter while a block is built or a transaction is filled follow the config of each node.
+//! A chain has no policy yet after an upgrade or a restore, and a node without peers may never need one. Then the
+//! differences from the last start (`settings.json`) become one entry of the log, which has an effect once, however many
+//! members restart with that config.
 
 use crate::{
     config::{ClusterConfig, Config, Resumed},
@@ -21,11 +20,11 @@ use crate::{
     },
     telemetry::Printer,
 };
-use alloy::primitives::{Address, B256, Bytes, U256, keccak256};
+use alloy::primitives::{Address, B256, Bytes, keccak256};
 use praline_chain::{
     accounts::DevAccount,
     command::{Cheat, SettingsChange, StartStep, Write},
-    keyring::{FOREVER, passphrase_hash},
+    policy::spec::{self, account_changes, addresses, setting_changes},
     spec::{ChainSpec, GenesisAccount},
 };
 use praline_replica::{
@@ -35,7 +34,6 @@ use praline_replica::{
 use serde::Deserialize;
 use serde_json::{Map, Value};
 use std::{
-    collections::BTreeSet,
     path::{Path, PathBuf},
     sync::Arc,
 };
@@ -141,7 +139,7 @@ pub(in crate::node) fn resume(
         ),
         None => (spec.clone(), addresses(&spec)),
     };
-    let mut cheats = settings(&last, &asked);
+    let mut cheats = setting_changes(&last, &asked);
     let funded = account_changes(&accounts, &asked, &mut cheats);
     let stored = stored_settings(&spec, &asked);
     let config_id = first.digest.unwrap_or_else(|| config.digest_with(&spec));
@@ -197,21 +195,7 @@ pub(crate) fn continues_first_rules(config: &ClusterConfig) -> bool {
 
 /// Returns the changes that lead from the chain's start to the config.
 pub(in crate::node) fn after_reset(config: &ClusterConfig) -> Vec<Cheat> {
-    let (first, asked) = (config.rules(), &config.chain);
-    let mut cheats = settings(&first, asked);
-    for (address, balance) in account_changes(&addresses(&first), asked, &mut cheats) {
-        if !first.genesis.alloc.contains_key(&address) {
-            cheats.push(Cheat::SetBalance { address, balance });
-        }
-    }
-    cheats
-}
-
-fn addresses(spec: &ChainSpec) -> Vec<Address> {
-    spec.accounts
-        .iter()
-        .map(|account| account.address)
-        .collect()
+    spec::after_reset(&config.rules(), &config.chain)
 }
 
 /// Reads a chain spec that another version may have written. The config provides missing values.
@@ -319,131 +303,7 @@ fn properties(spec: &ChainSpec) -> Vec<(&'static str, String)> {
 /// Takes settings from the config that do not affect log entries.
 pub(in crate::node) fn follow_config(spec: &mut ChainSpec, config: &ChainSpec) {
     spec.network_id = config.network_id;
-    spec.order = config.order;
-    spec.limits.transactions_per_block = config.limits.transactions_per_block;
-    let (dev, config) = (&mut spec.dev, &config.dev);
-    dev.default_gas_price = config.default_gas_price;
-    dev.default_transaction_gas = config.default_transaction_gas;
-    dev.suggested_tip = config.suggested_tip;
-    dev.pool_balance_checks = config.pool_balance_checks;
-}
-
-/// Returns the changes that lead from the settings of one start to those of another.
-fn settings(last: &ChainSpec, asked: &ChainSpec) -> Vec<Cheat> {
-    let mut cheats = Vec::new();
-    let mut when = |differs: bool, cheat: Cheat| {
-        if differs {
-            cheats.push(cheat);
-        }
-    };
-    let (before, now) = (&last.mining, &asked.mining);
-    let interval_ms = now.interval_ms;
-    let is_other = before.automine != now.automine || before.interval_ms != interval_ms;
-    let is_mixed = now.automine && interval_ms > 0;
-    when(is_other && is_mixed, Cheat::SetMixedMining { interval_ms });
-    // Each of the two modes switches the other one off.
-    when(
-        is_other && !is_mixed,
-        Cheat::SetIntervalMining { interval_ms },
-    );
-    let enabled = now.automine;
-    when(is_other && interval_ms == 0, Cheat::SetAutomine { enabled });
-    let mode = now.instamine;
-    when(before.instamine != mode, Cheat::SetInstamine { mode });
-    let price = asked.min_gas_price;
-    when(last.min_gas_price != price, Cheat::SetMinGasPrice { price });
-    let percent = asked.dev.price_bump_percent;
-    when(
-        last.dev.price_bump_percent != percent,
-        Cheat::SetPriceBump { percent },
-    );
-    when(
-        last.dev.slots_in_an_epoch != asked.dev.slots_in_an_epoch,
-        Cheat::SetFinality {
-            slots_in_an_epoch: Some(asked.dev.slots_in_an_epoch),
-            halted: None,
-        },
-    );
-    let enabled = asked.auto_impersonate;
-    when(
-        last.auto_impersonate != enabled,
-        Cheat::AutoImpersonate { enabled },
-    );
-    let seconds = asked.dev.timestamp_increment;
-    when(
-        last.dev.timestamp_increment != seconds,
-        Cheat::SetBlockTimestampInterval { seconds },
-    );
-    let gas_limit = asked.genesis.gas_limit;
-    when(
-        last.genesis.gas_limit != gas_limit,
-        Cheat::SetBlockGasLimit { gas_limit },
-    );
-    let address = asked.genesis.coinbase;
-    when(
-        last.genesis.coinbase != address,
-        Cheat::SetCoinbase { address },
-    );
-    let data = asked.dev.extra_data.clone();
-    when(last.dev.extra_data != data, Cheat::SetExtraData { data });
-    for address in &asked.dev.unlocked {
-        let address = *address;
-        when(
-            !last.dev.unlocked.contains(&address),
-            Cheat::Impersonate { address },
-        );
-    }
-    for address in &last.dev.unlocked {
-        let address = *address;
-        when(
-            !asked.dev.unlocked.contains(&address),
-            Cheat::StopImpersonating { address },
-        );
-    }
-    cheats
-}
-
-/// Does the same for accounts, and returns the new ones with their balances.
-fn account_changes(
-    last: &[Address],
-    asked: &ChainSpec,
-    cheats: &mut Vec<Cheat>,
-) -> Vec<(Address, U256)> {
-    let passphrase = passphrase_hash("");
-    let before: BTreeSet<&Address> = last.iter().collect();
-    let now: BTreeSet<&Address> = asked
-        .accounts
-        .iter()
-        .map(|account| &account.address)
-        .collect();
-    for address in last
-        .iter()
-        .filter(|address| !now.contains(address))
-        .copied()
-    {
-        cheats.push(Cheat::RemoveAccount {
-            address,
-            passphrase,
-        });
-    }
-    let mut funded = Vec::new();
-    let new = asked.accounts.iter();
-    for DevAccount { address, key } in new.filter(|account| !before.contains(&account.address)) {
-        let address = *address;
-        cheats.push(Cheat::AddAccount {
-            address,
-            key: Some(*key),
-            passphrase,
-        });
-        cheats.push(Cheat::UnlockAccount {
-            address,
-            passphrase,
-            until_ms: FOREVER,
-        });
-        let account = asked.genesis.alloc.get(&address);
-        funded.extend(account.map(|account| (address, account.balance)));
-    }
-    funded
+    spec::follow_building(spec, config);
 }
 
 impl Changes {
@@ -451,7 +311,12 @@ impl Changes {
     pub(super) async fn apply(self, replica: Replica, dirs: Vec<PathBuf>, printer: Printer) {
         let Self { change, stored } = self;
         let is_due = replica.local().startup().settings != Some(change.digest);
-        if is_due && !change.cheats.is_empty() {
+        let has_policy = async || {
+            until_available(|| replica.read())
+                .await
+                .is_ok_and(|chain| chain.adopted().is_some())
+        };
+        if is_due && !change.cheats.is_empty() && !has_policy().await {
             send(&replica, change, &printer).await;
         }
         for dir in &dirs {
@@ -466,15 +331,10 @@ async fn send(backend: &dyn Backend, change: SettingsChange, printer: &Printer) 
     };
     let step = Write::Start(Arc::new(StartStep::Configure(change.clone())));
     if write_with_retry(backend, step).await.is_ok() {
-        // Report the cheats that the entry has skipped. Account cheats depend on each other, so they cannot be checked
-        // one by one.
-        let chain = backend.local();
-        let settings = change
-            .cheats
-            .iter()
-            .filter(|cheat| !is_about_account(cheat));
-        let refused = settings.filter_map(|cheat| chain.check_cheat(cheat).err());
-        return refused.for_each(|reason| warn(&reason));
+        return backend
+            .local()
+            .skipped_settings(&change)
+            .for_each(|reason| warn(&reason));
     }
     // Members of an earlier version know single cheats only.
     let funding = backend.local().funding(&change);
@@ -483,13 +343,6 @@ async fn send(backend: &dyn Backend, change: SettingsChange, printer: &Printer) 
             warn(&reason);
         }
     }
-}
-
-fn is_about_account(cheat: &Cheat) -> bool {
-    matches!(
-        cheat,
-        Cheat::AddAccount { .. } | Cheat::UnlockAccount { .. } | Cheat::RemoveAccount { .. }
-    )
 }
 
 /// Writes as soon as there is a leader.

@@ -37,10 +37,11 @@ impl Fetcher {
     /// Queries the upstream network of the fork at `at`, through another member if this one has no URL that works.
     pub(super) async fn query(
         &self,
-        at: ForkPoint,
+        at: impl Into<Option<ForkPoint>>,
         query: UpstreamQuery,
     ) -> Result<UpstreamResponse, UpstreamError> {
-        let last_server = self.last_server.of(at);
+        let at = at.into();
+        let last_server = at.and_then(|at| self.last_server.of(at));
         let own = self.own().map(|_| self.log.id());
         let mut members: Vec<MemberId> = own.into_iter().chain(self.others()).collect();
         // The own URL may lead to another network, which a new fork is then meant to take.
@@ -72,7 +73,7 @@ impl Fetcher {
                     return Ok(response);
                 }
                 result => {
-                    *self.last_server.0.lock() = Some((at, id));
+                    *self.last_server.0.lock() = at.map(|at| (at, id));
                     return result;
                 }
             }

@@ -112,9 +112,10 @@ async fn create(call: Call, options: Option<BranchOptions>) -> RpcResult {
                 "`block` names a block of one chain, so it excludes `chains`",
             ));
         }
+        let mut held = Vec::new();
         let mut all = match (&names, &parent.branch) {
             (None, Some(parent)) => set_of(&call, &urls, parent),
-            _ => chains::selected(&call, names).await?,
+            _ => chains::selected(&call, names, &mut held).await?,
         };
         all.retain(|other| !Arc::ptr_eq(other, &urls));
         all.insert(0, urls);

@@ -89,8 +89,21 @@ async fn identity(call: Call, with_rules: Option<bool>) -> RpcResult {
         o.data("founders", identity.founders);
         o.number("genesisTimestamp", identity.genesis_timestamp);
         if is_admin {
-            o.key("config")
-                .extend(json!(call.node.rules.values).to_string().bytes());
+            let (rules, kept) = (&call.node.rules, call.backend.kept_history());
+            let mut config = json!(rules.values);
+            config["storage.keep_history"] = json!(kept.blocks.map(|window| window.to_string()));
+            config["storage.prune_wait_seconds"] = json!(kept.wait_seconds);
+            let is_logged =
+                chain.adopted().is_some() && chain.policy().knows(call.backend.status().node);
+            let settings = is_logged.then(|| chain.policy().values());
+            let copied = rules.config.get().map(|config| &config.copied);
+            for (key, value) in [
+                ("config", config),
+                ("memberConfig", json!(copied)),
+                ("settings", json!(settings)),
+            ] {
+                o.key(key).extend(value.to_string().bytes());
+            }
         }
     }))
 }

@@ -95,7 +95,14 @@ pub(super) async fn respond(
     let archive = Arc::clone(context.backend.archive());
     let limit = context.node.limits.send;
     let cluster = Some(context.backend.cluster_id().unwrap_or_default());
-    let make = move || backup::backup_of_cluster(&archive, chain.configured_spec(), cluster);
+    let chains = context.backend.chains();
+    let make = move || {
+        let snapshot = match chains {
+            Some(chains) => chains.snapshot()?,
+            None => archive.swept_snapshot()?,
+        };
+        backup::backup_of_snapshot(&snapshot, chain.configured_spec(), cluster)
+    };
     let made = tokio::task::spawn_blocking(make).await;
     let internal = |error: String| (StatusCode::INTERNAL_SERVER_ERROR, error);
     let source = made

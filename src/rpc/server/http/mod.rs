@@ -17,6 +17,7 @@ mod relay;
 mod response;
 mod route;
 pub(crate) mod token;
+mod typos;
 
 use super::{
     shared::{Link, Shared},
@@ -46,6 +47,7 @@ pub(super) async fn respond(
     shared: &Arc<Shared>,
     link: &Arc<Link>,
 ) -> Result<Response<ResponseBody>, Infallible> {
+    typos::collapse_slashes(&mut request, shared.endpoint.as_deref());
     let peers = shared.main().node.peers().filter(|_| link.front.is_none());
     // The member that serves a relayed request reads its token.
     let credentials = peers.map(|_| {
@@ -202,6 +204,11 @@ async fn route(
     if let (Target::Lease(path), &Method::POST) = (target, request.method()) {
         let (main, _cancel) = Call::new(shared.main(), "", &caller);
         return pool_response(pool::lease(&main, &shared.urls.branches, path).await);
+    }
+    if matches!(target, Target::Main | Target::Unknown)
+        && let Err(error) = typos::check(path, shared)
+    {
+        return error.into();
     }
     let is_page = request.uri().query() == Some(page::QUERY);
     let endpoint = match route::endpoint(target, &caller, is_page, shared).await {

@@ -35,11 +35,22 @@ pub(super) fn ready(shared: &Shared) -> Response<Parts> {
         )
     } else if status.leader.is_none() || node.peers().is_some_and(|peers| !peers.has_contact()) {
         text(StatusCode::SERVICE_UNAVAILABLE, "no leader is known\n")
-    } else if lag > READY_LAG_MAX {
+    } else if lag > READY_LAG_MAX || lacks_filters(shared) {
         text(StatusCode::SERVICE_UNAVAILABLE, "catching up\n")
     } else {
         text(StatusCode::OK, "ready\n")
     }
+}
+
+/// Returns whether a restart of the other members could still end the filters of a named chain.
+fn lacks_filters(shared: &Shared) -> bool {
+    let main = shared.main();
+    main.node.peers().is_some()
+        && !shared
+            .has_filters_of_chains
+            .load(std::sync::atomic::Ordering::Relaxed)
+        && main.backend.chains().is_some()
+        && main.backend.local().catalogue().iter().next().is_some()
 }
 
 pub(super) fn metrics(shared: &Shared) -> Response<Parts> {

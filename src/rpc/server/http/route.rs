@@ -80,7 +80,7 @@ impl RouteError {
     pub(super) fn no_backup() -> Self {
         Self {
             status: StatusCode::NOT_FOUND,
-            message: "only the main chain has backups, at the node's plain URL; `anvil_dumpState` saves a branch"
+            message: "only the main chain has backups, at the node's plain URL, and they include the named chains; `anvil_dumpState` saves a branch"
                 .to_owned(),
         }
     }

@@ -46,7 +46,7 @@ impl InitialData {
     /// although other members mine at intervals.
     async fn heartbeat(&self, initializer: Initializer<'_>) -> Result<(), NodeError> {
         let chain = initializer.backend.local();
-        let has_blocks = chain.startup().filling == Filling::Unclaimed && chain.version() > 0;
+        let has_blocks = chain.startup().filling == Filling::Unclaimed && !chain.is_untouched();
         let is_free = chain.is_new() && self.foreign_claim(initializer.backend, &chain).is_none();
         if is_free && (has_blocks || !self.has_all_members) {
             initializer.mark_abandoned(&chain).await?;
