@@ -157,3 +157,30 @@ async fn a_deposit_names_the_role_that_it_needs() {
         "{refusal}"
     );
 }
+
+#[tokio::test]
+async fn a_secret_path_keeps_local_programs_out() {
+    let variables = [
+        ("PRALINE_RPC_ENDPOINT", "/secret/4f1c"),
+        ("PRALINE_NO_CORS", "true"),
+    ];
+    let (_program, dir, port) = single(&[], &variables).await;
+    let keys = r#"{"id":1,"method":"cluster_devKeys"}"#;
+    for (path, headers, status) in [
+        ("/secret/4f1c", "", 200),
+        ("/secret/4f1c", "Origin: https://other.example\r\n", 403),
+        ("/secret/4f1", "", 404),
+        ("/", "", 404),
+    ] {
+        let response = post(&port, path, headers, keys).await;
+        assert!(
+            response.starts_with(&format!("HTTP/1.1 {status}")),
+            "{path}: {response}"
+        );
+    }
+    for path in ["", "/secret/4f1c"] {
+        let url = format!("--url=http://127.0.0.1:{port}{path}");
+        let ended = run(dir.path(), ["backup", "b", &url]).await;
+        assert_eq!(ended.status.success(), !path.is_empty(), "{}", ended.stderr);
+    }
+}

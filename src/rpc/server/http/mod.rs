@@ -41,6 +41,9 @@ use response::{JSON, TEXT, crowded, plain, text};
 use route::{RouteError, Target};
 use std::{convert::Infallible, sync::Arc};
 
+/// The beginning of an endpoint path that is a secret from local programs, too.
+const SECRET_PATH: &str = "/secret/";
+
 /// Handles one HTTP request.
 pub(super) async fn respond(
     mut request: Request<Incoming>,
@@ -135,8 +138,8 @@ async fn serve_backup(
     }
 }
 
-/// Returns whether the path is `/backup` below the configured endpoint path. Local clients may omit that path; for
-/// others it may serve as a secret.
+/// Returns whether the path is `/backup` below the configured endpoint path. Local clients may omit that path, unless
+/// it begins with [`SECRET_PATH`].
 fn is_path_of_backup(path: &str, client: Client, shared: &Shared) -> bool {
     path.strip_suffix("/backup").is_some_and(|before| {
         let is_branch = !matches!(Target::of(path, shared), Target::Main | Target::Unknown);
@@ -144,7 +147,9 @@ fn is_path_of_backup(path: &str, client: Client, shared: &Shared) -> bool {
             return false;
         }
         shared.endpoint.as_ref().is_none_or(|own| own == before)
-            || (before.is_empty() && client == Client::Local)
+            || (before.is_empty()
+                && client == Client::Local
+                && !shared.rpc_path().starts_with(SECRET_PATH))
     })
 }
 
