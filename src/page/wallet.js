@@ -5,8 +5,9 @@ import { html, redraw } from './draw.js';
 import { printable } from './format.js';
 import { copy, rpcUrl } from './parts.js';
 import { place } from './place.js';
+import { call } from './rpc.js';
 
-/** @typedef {{ request: (call: { method: string, params: unknown[] }) => Promise<unknown> }} Provider */
+/** @typedef {{ request: (call: { method: string, params: unknown[] }) => Promise<any> }} Provider */
 
 /** @type {Map<string, Provider>} by name, as they announce themselves (EIP-6963) */
 const wallets = new Map();
@@ -22,6 +23,25 @@ export function findWallets() {
   dispatchEvent(new Event('eip6963:requestProvider'));
 }
 
+/**
+ * Returns why the wallet may be on another chain. A wallet that knows the chain ID reports success and keeps its own URL, so
+ * only a block that no other chain has is proof.
+ *
+ * @param {Provider} provider
+ */
+async function findDoubt(provider) {
+  const theirs = await provider.request({ method: 'eth_getBlockByNumber', params: ['latest', false] });
+  const ours = theirs && (await call('eth_getBlockByNumber', theirs.number, false));
+  if (!ours || ours.hash !== theirs.hash) return 'The wallet is on another chain. Send nothing until you have selected this URL in it.';
+  if (place.chaos) return 'The wallet has these blocks, but may use another URL for them.';
+  const { forkBlockNumber } = await call('cluster_settings');
+  /** @type {{ name: string, from?: string, block: number }[]} */
+  const branches = await call('branch_list').catch((/** @type {Error} */ error) => (place.branch ? Promise.reject(error) : []));
+  const related = branches.filter(({ name, from }) => !place.branch || [name, from].includes(place.branch));
+  const lastShared = Math.max(forkBlockNumber ?? -1, ...related.map(({ block }) => block));
+  return Number(ours.number) > lastShared ? '' : 'The wallet may be on another chain with the same blocks. Mine a block and try again.';
+}
+
 /** @param {Provider | undefined} provider */
 async function add(provider = /** @type {any} */ (globalThis).ethereum) {
   const { chainId } = /** @type {any} */ (chain.settings);
@@ -30,7 +50,8 @@ async function add(provider = /** @type {any} */ (globalThis).ethereum) {
   const byHand = html`Add the network by hand, with the chain ID ${chainId}, the symbol ETH and the URL <span class="hex">${rpcUrl()}</span>${copy(rpcUrl(), 'Copy URL')}`;
   try {
     await provider?.request({ method: 'wallet_addEthereumChain', params });
-    outcome = provider ? `The wallet has this chain as “${chainName}”.` : html`This browser has no wallet. ${byHand}`;
+    const doubt = provider ? await findDoubt(provider) : 'This browser has no wallet.';
+    outcome = doubt ? html`<em>${doubt}</em> ${byHand}` : `The wallet has this chain as “${chainName}”.`;
   } catch (error) {
     outcome = html`<em>The wallet answers: ${printable(String(/** @type {Error} */ (error).message))}</em><br />${byHand}`;
   }
@@ -40,6 +61,12 @@ async function add(provider = /** @type {any} */ (globalThis).ethereum) {
 /** @type {(name: string, provider?: Provider) => unknown} */
 const button = (name, provider) => html`<button class="plain" @click=${() => add(provider)}>Add to ${name}</button>`;
 
+function warning() {
+  const { chainId, forkChainId } = /** @type {any} */ (chain.settings);
+  return chainId === forkChainId && ![1337, 31337].includes(chainId) ? html`<p class="added"><em>This fork has its network's chain ID, so a wallet may stay on that network
+    and spend real money.</em> Give the fork its own with <code>--chain-id 31337</code>.</p>` : '';
+}
+
 /** A wallet cannot reach nodes that all run in tabs. */
 export const walletButtons = () => chain.settings && rpcUrl() && html`<p class="wallets">${wallets.size ? [...wallets].map(([name, provider]) => button(name, provider)) : button('wallet')}</p>
-  <p class="added" role="status">${outcome}</p>`;
+  ${warning()}<p class="added" role="status">${outcome}</p>`;

@@ -14,6 +14,8 @@ let problems;
 /** @type {ReturnType<typeof start>} */
 let cluster;
 let node = '';
+/** The URL that the wallet uses, whichever one the page has asked it to add. */
+let walletUrl = '';
 
 before(async () => {
   const port = await freePorts(3);
@@ -69,8 +71,10 @@ test('the list has sizes and ends, and fits a phone', async () => {
 test('a token stays in the URL, a branch belongs to its chain, and a wallet gets the shown chain', async () => {
   const { token } = await rpc(node, 'cluster_createToken', { name: 'team', role: 'cheat' });
   const side = `${node}/t/${token}/chain/side`;
+  walletUrl = side;
+  await page.exposeFunction('askNetwork', (method, params) => rpc(walletUrl, method, ...params));
   await page.addInitScript(() => {
-    globalThis.ethereum = { request: async ({ params }) => (globalThis.added = params[0]) };
+    globalThis.ethereum = { request: async ({ method, params }) => (method.startsWith('eth_') ? globalThis.askNetwork(method, params) : (globalThis.added = params[0])) };
   });
   await page.goto(`${node}/t/${token}#/branches`);
   await choose('side');
@@ -81,11 +85,28 @@ test('a token stays in the URL, a branch belongs to its chain, and a wallet gets
   await page.waitForURL(`${side}/branch/mine`);
   await shows('.figures', /Chain ID\s*901/);
   await page.getByRole('link', { name: 'chain side' }).click();
+  await rpc(side, 'evm_mine');
   await page.waitForURL(side);
   await page.getByRole('button', { name: 'Add to wallet' }).click();
   await shows('.added', 'Praline side');
   const { chainId, rpcUrls } = await page.evaluate(() => globalThis.added);
   assert.deepEqual([Number(chainId), rpcUrls], [901, [side]]);
+});
+
+test('a fork warns of its chain id, and a wallet that stays on the network is no success', async (t) => {
+  const [network, port] = [`${node}/chain/side`, await freePorts(1)];
+  const [url, fork] = [`http://127.0.0.1:${port}`, start(praline, ['--nodes', '1', '--port', `${port}`, '--ephemeral', '--fork-url', network])];
+  t.after(() => page.goto('about:blank').finally(() => fork.stop()));
+  await fork.until(/Listening on /g);
+  await page.goto(url);
+  await shows('.added', /real money.*--chain-id/);
+  for (const [used, outcome] of [[network, 'may be on another chain'], [network, 'is on another chain'], [url, 'The wallet has this chain']]) {
+    walletUrl = used;
+    await page.getByRole('button', { name: 'Add to wallet' }).click();
+    await shows('.added', outcome);
+    await rpc(url, 'evm_mine');
+    await rpc(network, 'anvil_mine', 1, 1000);
+  }
 });
 
 test('nothing went wrong on the way', () => assert.deepEqual(problems, []));

@@ -190,12 +190,14 @@ test('mocks and other cheats show at once, and a mocked result is marked', async
 });
 
 test('the chain is added to a wallet, or the page says how', async () => {
+  await rpc(savings.url, 'evm_mine');
   await open('');
   await page.getByRole('button', { name: 'Add to wallet' }).click();
   await shows('.added', `no wallet. Add the network by hand, with the chain ID 31337, the symbol ETH and the URL ${savings.url}`);
   await page.evaluate(() => {
     globalThis.asked = [];
-    const request = async (call) => (globalThis.asked.push(call) === 1 ? Promise.reject(new Error('User rejected')) : null);
+    const read = async (call) => (await (await fetch(location.origin, { method: 'POST', body: JSON.stringify({ id: 1, ...call }) })).json()).result;
+    const request = async (call) => (globalThis.asked.push(call) === 1 ? Promise.reject(new Error('User rejected')) : call.method.startsWith('eth_') ? read(call) : null);
     dispatchEvent(new CustomEvent('eip6963:announceProvider', { detail: { info: { name: 'Purse' }, provider: { request } } }));
   });
   for (const outcome of ['The wallet answers: User rejected', 'The wallet has this chain']) {

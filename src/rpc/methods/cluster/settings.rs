@@ -17,6 +17,14 @@ async fn settings(call: Call) -> RpcResult {
     let settings = chain.settings();
     Ok(Json::object(|o| {
         o.number("chainId", settings.chain_id);
+        let base = chain.fork().map(|fork| &fork.base);
+        let network = base.map(|base| {
+            base.network
+                .as_ref()
+                .map_or(base.chain_id, |network| network.chain_id)
+        });
+        number_or_null(o, "forkChainId", network);
+        number_or_null(o, "forkBlockNumber", base.map(|base| base.header.number));
         o.bool("automine", settings.automine);
         o.number("intervalMiningMs", settings.interval_mining_ms);
         o.text(
