@@ -185,6 +185,7 @@ impl ForkBase {
         let mut origin = Origin::read(self);
         if let Some(Details::Arbitrum(fees)) = &mut origin.details {
             fees.read_floor(&read);
+            fees.add_gas_info(&mut read);
             self.shown = origin.into_shown();
         }
         Arc::make_mut(&mut self.facts).extend(read);

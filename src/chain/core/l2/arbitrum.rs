@@ -3,10 +3,12 @@
 //! In Arbitrum's state, the code of each precompile is the opcode INVALID. The precompiles are emulated in the handler
 //! of this opcode, so a cheat can replace one by setting its code.
 
+use super::arb_gas_info;
 use crate::{
     facts::{FactKey, Facts},
     holder::is_holder,
     spec::Hardfork,
+    state::AccountInfo,
 };
 use alloy::{
     consensus::Header,
@@ -87,6 +89,23 @@ impl ArbitrumFees {
         let mut fees = Self::of_version(version);
         fees.collects_tips |= flags & COLLECTS_TIPS != 0;
         fees
+    }
+
+    /// Puts the code that emulates `ArbGasInfo` among a fork's first facts, unless they have that account.
+    pub(crate) fn add_gas_info(self, facts: &mut Facts) {
+        if facts
+            .accounts
+            .iter()
+            .all(|(address, _)| *address != arb_gas_info::ADDRESS)
+        {
+            let code = arb_gas_info::code(self.min_base_fee);
+            let info = AccountInfo {
+                code_hash: keccak256(&code),
+                ..AccountInfo::default()
+            };
+            facts.accounts.push((arb_gas_info::ADDRESS, Some(info)));
+            facts.codes.push(code);
+        }
     }
 
     /// Takes the floor from the network's own state. A mock of the network has zero there.

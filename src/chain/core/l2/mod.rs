@@ -6,6 +6,7 @@
 //! Sources: the OP Stack's specification (execution engine and deposits, from Bedrock to Lagoon), and Arbitrum's
 //! documentation of its differences from Ethereum.
 
+mod arb_gas_info;
 mod arbitrum;
 mod deposit;
 mod input_limits;

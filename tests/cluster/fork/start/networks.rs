@@ -168,6 +168,33 @@ async fn a_fork_of_arbitrum_has_both_numbers() {
             .await
             .contains("is not emulated")
     );
+    let getter = |function: &str, price: &str| {
+        let selector = &alloy::primitives::keccak256(function).to_string()[..10];
+        json!([{"from": FIRST, "to": format!("{:#042x}", 0x6c), "data": selector, "gasPrice": price}])
+    };
+    let (floor, fee) = (20_000_000, quantity(&block["baseFeePerGas"]));
+    for (function, price, words) in [
+        (
+            "getPricesInWei()",
+            "0xffffffff",
+            &[224_000_000_000, 1_600_000_000, 20_000 * fee, fee, 0, fee][..],
+        ),
+        ("getPricesInArbGas()", "0x0", &[11_200, 80, 20_000]),
+        ("getMinimumGasPrice()", "0x0", &[floor]),
+        ("getL1BaseFeeEstimate()", "0x0", &[100_000_000]),
+        ("getCurrentTxL1GasFees()", "0x0", &[0]),
+    ] {
+        let words: Vec<_> = words.iter().map(|word| format!("{word:064x}")).collect();
+        assert_eq!(
+            node.call("eth_call", getter(function, price)).await,
+            format!("0x{}", words.concat()),
+            "{function}"
+        );
+    }
+    let other = node
+        .error("eth_call", getter("getGasBacklog()", "0x0"))
+        .await;
+    assert!(other.contains("is not emulated"), "{other}");
     stop(forked).await;
     stop(network).await;
 }
