@@ -230,7 +230,8 @@ pub trait Backend: Send + Sync + fmt::Debug + 'static {
         change: MemberChange,
     ) -> BoxFuture<'_, Result<MemberId, MembershipError>>;
     /// Adds facts of the upstream network to the log. `call` is the call (a JSON object) that needs them; the other
-    /// values that it will probably read are prefetched.
+    /// values that it will probably read are prefetched. Its keys may rest on guesses, so if some of them are cached,
+    /// only those are added, and the caller runs the call again.
     fn fetch_facts(
         &self,
         keys: Vec<FactKey>,

@@ -1,13 +1,16 @@
 //! Caches the values of upstream networks in files, one for each block. All runs of this user share them.
 //!
-//! A file has a line for each list of facts: its checksum, a space, and JSON. Lines are added in one piece and never
-//! changed, so several programs can write at once. A line that a crash cut off is skipped. So are the hashes of
-//! ancestors in lines of versions up to 0.2.0, which may be those of another chain.
+//! A file has a line for each list of facts, and for each forwarded response: its checksum, a space, and JSON.
+//! Lines are added in one piece and never changed, so several programs can write at once. A line that a crash cut off
+//! is skipped. So are the hashes of ancestors in lines of versions up to 0.2.0, which may be those of another chain.
 //!
 //! *Invariants.* Only responses of the network are written here, never values that a chain has changed. The files can
 //! be deleted at any time.
 
+mod earlier;
+
 use alloy::primitives::{Address, B256, Bytes, U256, keccak256};
+use earlier::EarlierRuns;
 use parking_lot::Mutex;
 use praline_chain::{
     facts::{FactKey, Facts},
@@ -15,7 +18,7 @@ use praline_chain::{
 };
 use serde::{Deserialize, Serialize};
 use std::{
-    collections::HashMap,
+    collections::{HashMap, HashSet},
     fmt::Write as _,
     fs::{self, File},
     io::{self, Write as _},
@@ -28,6 +31,8 @@ use std::{
 const FILE_BYTES_MAX: u64 = 64 << 20;
 /// The size of all files, bytes. The oldest ones are removed beyond it.
 const DIR_BYTES_MAX: u64 = 1 << 30;
+/// The size of the responses in a file, bytes. The rest is for facts, which save more round trips.
+const RESPONSES_BYTES_MAX: usize = 24 << 20;
 const EXTENSION: &str = "facts";
 
 /// The cache files in a directory.
@@ -47,6 +52,13 @@ struct Block {
     codes: HashMap<B256, Bytes>,
     slots: HashMap<(Address, U256), U256>,
     hashes: HashMap<u64, B256>,
+    /// Forwarded responses, by the hash of their method and parameters.
+    responses: HashMap<B256, String>,
+    responses_bytes: usize,
+    /// The facts that are fetched, but not asked for yet. They are not in the file, so that no later run learns them.
+    unused: HashSet<FactKey>,
+    /// What runs at other blocks have read, from the first miss on.
+    earlier: Option<EarlierRuns>,
 }
 
 impl Cache {
@@ -59,22 +71,73 @@ impl Cache {
 
     /// Returns the cached facts, and the keys of the others.
     pub(crate) async fn read_facts(&self, at: B256, keys: Vec<FactKey>) -> (Facts, Vec<FactKey>) {
-        let cache = self.clone();
         let wanted = keys.clone();
-        let found = tokio::task::spawn_blocking(move || cache.with(at, |block| block.find(wanted)));
+        let found = self.on_block(at, move |block, path| block.take(wanted, path));
         found.await.unwrap_or((Facts::default(), keys))
     }
 
-    /// Adds facts from the network.
-    pub(crate) async fn add(&self, facts: &Facts) {
-        let (cache, facts) = (self.clone(), facts.clone());
-        let path = self.path(facts.block);
-        let written = tokio::task::spawn_blocking(move || {
-            cache.with(facts.block, |block| block.append(&path, &facts))
+    /// Returns keys to fetch together with the `missed` ones, because earlier runs have read them from this host.
+    pub(crate) async fn likely_keys(
+        &self,
+        at: B256,
+        host: String,
+        missed: Vec<FactKey>,
+    ) -> Vec<FactKey> {
+        let likely = self.on_block(at, move |block, path| {
+            let host = keccak256(host);
+            block.earlier.take_if(|earlier| earlier.host != host);
+            let earlier = block
+                .earlier
+                .get_or_insert_with(|| EarlierRuns::read(host, path));
+            earlier.likely_keys(&missed, |address, slot| {
+                block.slots.contains_key(&(address, slot))
+            })
         });
-        if let Ok(Err(error)) = written.await {
-            tracing::warn!(%error, dir = %self.dir.display(), "cannot cache values of the upstream network");
-        }
+        likely.await.unwrap_or_default()
+    }
+
+    /// Adds facts from the network, and returns the `wanted` ones.
+    pub(crate) async fn add(&self, facts: Facts, wanted: Vec<FactKey>) -> Facts {
+        let added = facts.clone();
+        let found = self.on_block(facts.block, move |block, path| {
+            block.insert(&added);
+            block.unused.extend(wanted.iter().copied());
+            block
+                .unused
+                .extend(added.slots.iter().map(|slot| FactKey::Slot(slot.0, slot.1)));
+            block.take(wanted, path).0
+        });
+        found.await.unwrap_or(facts)
+    }
+
+    /// Returns the cached response to a forwarded call.
+    pub(crate) async fn response(&self, at: B256, request: B256) -> Option<String> {
+        self.on_block(at, move |block, _| block.responses.get(&request).cloned())
+            .await?
+    }
+
+    /// Adds the response to a forwarded call, if there is room.
+    pub(crate) async fn add_response(&self, at: B256, request: B256, response: String) {
+        let line = ResponseLine { request, response };
+        self.on_block(at, move |block, path| {
+            if block.responses_bytes + line.bytes() <= RESPONSES_BYTES_MAX {
+                block.append(path, &line);
+                block.insert_response(line);
+            }
+        })
+        .await;
+    }
+
+    /// Works on a block and its file, on a blocking thread.
+    async fn on_block<T: Send + 'static>(
+        &self,
+        at: B256,
+        work: impl FnOnce(&mut Block, &Path) -> T + Send + 'static,
+    ) -> Option<T> {
+        let (cache, path) = (self.clone(), self.path(at));
+        tokio::task::spawn_blocking(move || cache.with(at, |block| work(block, &path)))
+            .await
+            .ok()
     }
 
     fn path(&self, hash: B256) -> PathBuf {
@@ -104,12 +167,12 @@ impl Block {
             return block;
         };
         block.bytes = bytes.len() as u64;
-        let lines = bytes.split(|byte| *byte == b'\n');
-        for facts in lines
-            .filter_map(decoded)
-            .filter(|facts| facts.block == hash)
-        {
-            block.insert(&facts);
+        for json in lines(&bytes) {
+            if let Some((facts, _)) = decoded(json).filter(|(facts, _)| facts.block == hash) {
+                block.insert(&facts);
+            } else if let Ok(line) = serde_json::from_str(json) {
+                block.insert_response(line);
+            }
         }
         // `make_room` removes the files whose last use is oldest.
         let file = File::options().append(true).open(path);
@@ -126,6 +189,32 @@ impl Block {
         self.slots
             .extend(slots.map(|(address, slot, value)| ((*address, *slot), *value)));
         self.hashes.extend(facts.block_hashes.iter().copied());
+    }
+
+    fn insert_response(&mut self, line: ResponseLine) {
+        self.responses_bytes += line.bytes();
+        self.responses.insert(line.request, line.response);
+    }
+
+    /// Does what [`Self::find`] does, and writes the facts that are used for the first time to the file.
+    fn take(&mut self, keys: Vec<FactKey>, path: &Path) -> (Facts, Vec<FactKey>) {
+        let fresh: Vec<_> = keys
+            .iter()
+            .copied()
+            .filter(|key| self.unused.remove(key))
+            .collect();
+        if !fresh.is_empty() {
+            if let Some(earlier) = &mut self.earlier {
+                earlier.reward(&fresh);
+            }
+            let marks = Marks {
+                bound: true,
+                host: self.earlier.as_ref().map(|earlier| earlier.host),
+            };
+            let (facts, _) = self.find(fresh);
+            self.append(path, &FactsLine { facts, marks });
+        }
+        self.find(keys)
     }
 
     fn find(&self, keys: Vec<FactKey>) -> (Facts, Vec<FactKey>) {
@@ -165,9 +254,13 @@ impl Block {
         true
     }
 
-    fn append(&mut self, path: &Path, facts: &Facts) -> io::Result<()> {
-        self.insert(facts);
-        let line = encoded(facts)?;
+    fn append(&mut self, path: &Path, line: &impl Serialize) {
+        if let Err(error) = encoded(line).and_then(|line| self.write(path, &line)) {
+            tracing::warn!(%error, file = %path.display(), "cannot cache values of the upstream network");
+        }
+    }
+
+    fn write(&mut self, path: &Path, line: &str) -> io::Result<()> {
         self.bytes += line.len() as u64;
         if self.bytes > FILE_BYTES_MAX {
             return Ok(());
@@ -181,43 +274,66 @@ impl Block {
 }
 
 /// What a line has beside its facts. Older versions ignore it.
-#[derive(Deserialize)]
+#[derive(Serialize, Deserialize)]
 struct Marks {
     /// Whether the hashes of ancestors were read together with the hash of the file's block.
     #[serde(default)]
     bound: bool,
+    /// The hash of the server's scheme and host.
+    host: Option<B256>,
 }
 
-fn encoded(facts: &Facts) -> io::Result<String> {
-    #[derive(Serialize)]
-    struct Line<'a> {
-        #[serde(flatten)]
-        facts: &'a Facts,
-        bound: bool,
+#[derive(Serialize)]
+struct FactsLine {
+    #[serde(flatten)]
+    facts: Facts,
+    #[serde(flatten)]
+    marks: Marks,
+}
+
+/// A line with a forwarded response. Older versions skip it.
+#[derive(Serialize, Deserialize)]
+struct ResponseLine {
+    request: B256,
+    response: String,
+}
+
+impl ResponseLine {
+    /// Returns about the size of the line.
+    fn bytes(&self) -> usize {
+        self.response.len() + 128
     }
-    let json = serde_json::to_string(&Line { facts, bound: true })?;
+}
+
+fn encoded(line: &impl Serialize) -> io::Result<String> {
+    let json = serde_json::to_string(line)?;
     let mut line = String::with_capacity(json.len() + 11);
     // A line of its own, also after one that was cut off. Writing into a string cannot fail.
     let _ = writeln!(line, "\n{:08x} {json}", crc32fast::hash(json.as_bytes()));
     Ok(line)
 }
 
-fn decoded(line: &[u8]) -> Option<Facts> {
-    let (checksum, json) = std::str::from_utf8(line).ok()?.split_once(' ')?;
-    let checksum = u32::from_str_radix(checksum, 16).ok()?;
-    let is_whole = checksum == crc32fast::hash(json.as_bytes());
-    let mut facts: Facts = serde_json::from_str(json).ok().filter(|_| is_whole)?;
-    if !facts.block_hashes.is_empty() && !serde_json::from_str::<Marks>(json).ok()?.bound {
-        facts.block_hashes.clear();
-    }
-    Some(facts)
+/// Returns the JSON of a file's complete lines.
+fn lines(file: &[u8]) -> impl Iterator<Item = &str> {
+    file.split(|byte| *byte == b'\n').filter_map(|line| {
+        let (checksum, json) = std::str::from_utf8(line).ok()?.split_once(' ')?;
+        let checksum = u32::from_str_radix(checksum, 16).ok()?;
+        (checksum == crc32fast::hash(json.as_bytes())).then_some(json)
+    })
 }
 
-/// Removes the oldest files until the others fit.
-fn make_room(dir: &Path) {
-    let Ok(entries) = fs::read_dir(dir) else {
-        return;
-    };
+fn decoded(json: &str) -> Option<(Facts, Marks)> {
+    let mut facts: Facts = serde_json::from_str(json).ok()?;
+    let marks: Marks = serde_json::from_str(json).ok()?;
+    if !marks.bound {
+        facts.block_hashes.clear();
+    }
+    Some((facts, marks))
+}
+
+/// Returns the time of the last use, the size and the path of each file, oldest first.
+fn files(dir: &Path) -> Vec<(SystemTime, u64, PathBuf)> {
+    let entries = fs::read_dir(dir).into_iter().flatten();
     let files = entries.filter_map(|entry| {
         let path = entry.ok()?.path();
         let about = path.metadata().ok()?;
@@ -228,6 +344,12 @@ fn make_room(dir: &Path) {
     });
     let mut files: Vec<_> = files.collect();
     files.sort_unstable();
+    files
+}
+
+/// Removes the oldest files until the others fit.
+fn make_room(dir: &Path) {
+    let files = files(dir);
     let mut bytes: u64 = files.iter().map(|(_, length, _)| length).sum();
     for (_, length, path) in files {
         if bytes + FILE_BYTES_MAX <= DIR_BYTES_MAX {

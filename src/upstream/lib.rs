@@ -28,6 +28,7 @@ mod tests;
 mod url;
 mod websocket;
 
+use alloy::primitives::{U64, keccak256};
 use cache::Cache;
 use futures::future::BoxFuture;
 use parking_lot::RwLock;
@@ -37,8 +38,9 @@ use praline_chain::{
 };
 use praline_replica::upstream::{ForkTarget, Upstream, UpstreamError};
 use rpc::{Endpoint, Need, RpcCall};
+use serde_json::value::RawValue;
 use sourcify::Sourcify;
-use std::{path::PathBuf, sync::Arc, time::Duration};
+use std::{collections::HashMap, path::PathBuf, sync::Arc, time::Duration};
 
 pub use http::tls_config;
 pub use url::{BadUrl, UpstreamUrl};
@@ -185,26 +187,42 @@ impl Client {
         let endpoints = self.endpoints()?;
         let is_alone = endpoints.len() == 1;
         let mut failure = UpstreamError::NoUrl;
-        for endpoint in endpoints {
+        for (place, endpoint) in endpoints.iter().enumerate() {
             if let Some(at) = at.filter(|_| !is_alone)
-                && let Err(error) = start::check(&endpoint, at).await
+                && let Err(error) = start::check(endpoint, at).await
             {
                 tracing::warn!(host = %endpoint.url, %error, "skipping a server of the upstream network");
                 failure = error;
                 continue;
             }
-            match ask(endpoint).await {
+            match ask(Arc::clone(endpoint)).await {
                 Err(error @ UpstreamError::Failed(_)) => failure = error,
-                response => return response,
+                response => {
+                    self.demote(&endpoints[..place], &failure);
+                    return response;
+                }
             }
         }
         Err(failure)
     }
 
-    /// Returns the cache, if it is used for this server.
-    fn cache(&self, endpoint: &Endpoint) -> Option<&Cache> {
-        let is_excluded =
-            matches!(self.options.cache, CacheUse::OfRemotes(_)) && endpoint.url.is_local();
+    /// Moves servers that have failed behind the others, so that they delay one request and not each.
+    fn demote(&self, failed: &[Arc<Endpoint>], error: &UpstreamError) {
+        let Some(first) = failed.first() else { return };
+        let has_failed =
+            |endpoint: &Arc<Endpoint>| failed.iter().any(|other| Arc::ptr_eq(other, endpoint));
+        self.change(|endpoints| {
+        if endpoints.list.first().is_some_and(has_failed) {
+            tracing::warn!(host = %first.url, %error, "a server of the upstream network has failed; the next one is asked first from now on");
+            endpoints.list.sort_by_key(has_failed);
+        }
+    });
+    }
+
+    /// Returns the cache, if it is used for the first server.
+    fn cache(&self) -> Option<&Cache> {
+        let is_local = self.endpoints.read().list.first()?.url.is_local();
+        let is_excluded = matches!(self.options.cache, CacheUse::OfRemotes(_)) && is_local;
         self.cache.as_ref().filter(|_| !is_excluded)
     }
 
@@ -231,18 +249,17 @@ impl Client {
     }
 
     async fn read(&self, at: ForkPoint, keys: Vec<FactKey>) -> Result<Facts, UpstreamError> {
-        let cache = match self.endpoints()?.first() {
-            Some(first) => self.cache(first),
-            None => None,
-        };
-        let Some(cache) = cache else {
+        let Some(cache) = self.cache() else {
             return self.read_network(at, keys).await;
         };
         let (mut facts, others) = cache.read_facts(at.hash, keys).await;
         if !others.is_empty() {
-            let read = self.read_network(at, others).await?;
-            cache.add(&read).await;
-            facts.extend(read);
+            let host = self.host().unwrap_or_default();
+            let likely = cache.likely_keys(at.hash, host, others.clone()).await;
+            let read = self
+                .read_network(at, [&others[..], &likely].concat())
+                .await?;
+            facts.extend(cache.add(read, others).await);
         }
         facts.block = at.hash;
         Ok(facts)
@@ -275,6 +292,16 @@ impl Client {
 /// Returns whether a response depends on the server's chain: a result, or a revert.
 fn is_of_the_chain<T>(response: &Result<T, UpstreamError>) -> bool {
     matches!(response, Ok(_) | Err(UpstreamError::RefusedWithData { .. }))
+}
+
+/// Returns whether a response is fixed by the hash of the fork's block. A lagging server returns `null`, and a lookup by
+/// hash may find a pending or later transaction.
+fn is_final(response: &str, at: ForkPoint) -> bool {
+    let fields: HashMap<&str, &RawValue> = serde_json::from_str(response).unwrap_or_default();
+    let is_earlier = |json: &&RawValue| {
+        serde_json::from_str::<U64>(json.get()).is_ok_and(|number| number.to::<u64>() <= at.number)
+    };
+    response != "null" && fields.get("blockNumber").is_none_or(is_earlier)
 }
 
 fn parsed(url: &str) -> Result<UpstreamUrl, UpstreamError> {
@@ -347,6 +374,15 @@ impl Upstream for Client {
         Box::pin(self.read(at, keys))
     }
 
+    fn cached_facts(&self, at: ForkPoint, keys: Vec<FactKey>) -> BoxFuture<'_, Facts> {
+        Box::pin(async move {
+            match self.cache() {
+                Some(cache) => cache.read_facts(at.hash, keys).await.0,
+                None => Facts::default(),
+            }
+        })
+    }
+
     fn access_list(&self, at: ForkPoint, call: String) -> BoxFuture<'_, Vec<FactKey>> {
         Box::pin(async move {
             match self.endpoints() {
@@ -363,6 +399,14 @@ impl Upstream for Client {
         params: String,
     ) -> BoxFuture<'_, Result<String, UpstreamError>> {
         Box::pin(async move {
+            // This method is only forwarded to find out whether the URL works.
+            let cache = self.cache().filter(|_| method != "eth_chainId");
+            let key = keccak256([method.as_str(), &params].concat());
+            if let Some(cache) = cache
+                && let Some(response) = cache.response(at.hash, key).await
+            {
+                return Ok(response);
+            }
             let request = RpcCall {
                 method,
                 params,
@@ -373,14 +417,19 @@ impl Upstream for Client {
                 Box::pin(async move {
                     // The request names blocks by number, so a single server may have another network's.
                     start::check(&endpoint, at).await?;
-                    let response = endpoint.forward(request, at).await;
+                    let mut block = None;
+                    let response = endpoint.forward(request, at, &mut block).await;
                     if is_of_the_chain(&response) {
-                        state::check_again(&endpoint, at).await?;
+                        state::check_again(&endpoint, at, block).await?;
                     }
                     response
                 })
             });
-            Ok(response.await?.get().to_owned())
+            let response = response.await?.get().to_owned();
+            if let Some(cache) = cache.filter(|_| is_final(&response, at)) {
+                cache.add_response(at.hash, key, response.clone()).await;
+            }
+            Ok(response)
         })
     }
 }

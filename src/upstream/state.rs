@@ -112,8 +112,16 @@ fn with_remedy(endpoint: &Endpoint, at: ForkPoint, error: UpstreamError) -> Upst
     })
 }
 
-/// Checks after a forwarded call that the server still has the block from which the chain forks.
-pub(crate) async fn check_again(endpoint: &Endpoint, at: ForkPoint) -> Result<(), UpstreamError> {
+/// Checks after a forwarded call that the server still has the block from which the chain forks. `known`: that
+/// block, if it came in the call's own batch.
+pub(crate) async fn check_again(
+    endpoint: &Endpoint,
+    at: ForkPoint,
+    known: Option<Box<RawValue>>,
+) -> Result<(), UpstreamError> {
+    if let Some(block) = known {
+        return check_block(endpoint, at, &block);
+    }
     let params = json!([format!("{:#x}", at.number), false]);
     let call = RpcCall::new("eth_getBlockByNumber", &params);
     let block = endpoint.call(call).await;

@@ -6,6 +6,7 @@
 #![allow(clippy::too_many_lines)]
 
 mod accounts;
+mod amsterdam;
 mod anvil;
 mod boundary;
 mod chaos;
@@ -15,7 +16,9 @@ mod failures;
 mod mocks;
 mod proxy;
 mod purity;
+mod round_trips;
 mod secrets;
+mod sources;
 mod start;
 
 use crate::harness::{

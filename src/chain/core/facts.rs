@@ -6,6 +6,8 @@
 //! *Invariants.* A fact never changes, and holds at every version of the fork. An unknown value is never zero. Reading
 //! it fails, or returns a placeholder if the caller collects [`MissingFacts`] and drops the result.
 
+mod speculation;
+
 use crate::state::account_info::AccountInfo;
 use alloy::primitives::{
     Address, B256, Bytes, KECCAK256_EMPTY, U256, keccak256,
@@ -13,7 +15,11 @@ use alloy::primitives::{
 };
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use std::{collections::BTreeSet, fmt, sync::Arc};
+use std::{fmt, sync::Arc};
+
+pub(crate) use speculation::Guesses;
+#[doc(hidden)]
+pub use speculation::Speculation;
 
 /// The largest list of facts in bytes, which must fit into a log entry.
 pub const FACTS_BYTES_MAX: usize = 8 << 20;
@@ -173,12 +179,12 @@ impl Facts {
 /// The facts that a run asked for and that are not known. The run got a placeholder for each, so its result must be
 /// dropped if there are any.
 #[derive(Clone, Debug, Default)]
-pub struct MissingFacts(Arc<Mutex<BTreeSet<FactKey>>>);
+pub struct MissingFacts(Arc<Mutex<Guesses>>);
 
 impl MissingFacts {
-    /// Adds a key.
-    pub(crate) fn add(&self, key: FactKey) {
-        self.0.lock().insert(key);
+    /// Adds a key. Returns `false` if the run has guessed too much to go on.
+    pub(crate) fn add(&self, key: FactKey) -> bool {
+        self.0.lock().add(key)
     }
 
     /// Returns whether nothing was missing.
@@ -186,9 +192,9 @@ impl MissingFacts {
         self.0.lock().is_empty()
     }
 
-    /// Takes the keys out.
+    /// Takes the keys out, in the order of their reads.
     pub fn take(&self) -> Vec<FactKey> {
-        std::mem::take(&mut *self.0.lock()).into_iter().collect()
+        self.0.lock().take()
     }
 }
 

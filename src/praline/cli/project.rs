@@ -25,7 +25,21 @@ pub(super) fn complete(config: &mut Config, settings: &Settings) -> Result<(), C
 /// configured chain forks it.
 fn add_networks(config: &mut Config) -> Result<(), CliError> {
     let chains = &mut config.chains;
-    for (name, urls) in endpoints::all() {
+    let mut forked = chains
+        .configured
+        .values()
+        .filter_map(|chain| chain.recipe.network.as_ref());
+    let is_needed = forked.any(|name| !chains.networks.contains_key(name));
+    let all = match endpoints::all() {
+        Err(error) if is_needed => {
+            return Err(CliError::Flag {
+                flag: "--chains",
+                reason: error.to_string(),
+            });
+        }
+        all => all.unwrap_or_default(),
+    };
+    for (name, urls) in all {
         let parse = |url: String| {
             url.parse()
                 .map_err(|error| format!("`{name}` in foundry.toml: {error}"))

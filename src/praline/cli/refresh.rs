@@ -21,6 +21,19 @@ struct Report {
     dropped_blocks: u64,
     dropped_transactions: u64,
     conflicts: Vec<Conflict>,
+    // A node of version 0.4.0 lacks the following fields.
+    #[serde(default)]
+    added_blocks: u64,
+    hardfork: Option<Change<String>>,
+    gas_limit: Option<Change<u64>>,
+    #[serde(default)]
+    deployed_on_both_sides: Vec<String>,
+}
+
+#[derive(Deserialize, Serialize)]
+struct Change<T> {
+    from: T,
+    to: T,
 }
 
 #[derive(Deserialize, Serialize)]
@@ -62,6 +75,7 @@ fn text(report: &Report) -> String {
         report.dropped_blocks,
         report.dropped_transactions
     );
+    text.extend(notes(report));
     if !report.conflicts.is_empty() {
         let short = |word: &str| {
             word.parse::<alloy::primitives::U256>()
@@ -91,4 +105,21 @@ fn text(report: &Report) -> String {
         ]);
     }
     text
+}
+
+/// Returns a line for each further effect on contracts, after a line break.
+fn notes(report: &Report) -> impl Iterator<Item = String> {
+    let added = report.added_blocks;
+    let blocks = (added > 0).then(|| {
+        format!(
+            "\n{added} empty blocks follow, so that the block number and the time do not go back."
+        )
+    });
+    let rules = report.hardfork.iter().map(|Change { from, to }| format!("\nThe rules change from {from} to {to}. A node that runs with `--hardfork {from}` keeps them."));
+    let gas = report
+        .gas_limit
+        .iter()
+        .map(|Change { from, to }| format!("\nThe block gas limit changes from {from} to {to}."));
+    let contracts = report.deployed_on_both_sides.iter().map(|address| format!("\nBoth sides have deployed {address}. Your contract hides the network's, with all its storage."));
+    blocks.into_iter().chain(rules).chain(gas).chain(contracts)
 }

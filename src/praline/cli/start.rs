@@ -72,7 +72,41 @@ impl Cluster {
         })
     }
 
+    /// Refuses flags that describe a fork if there is nothing to fork, and no stored chain that may be one.
+    fn check_fork_source(&self) -> Result<(), CliError> {
+        let (fork, files) = (&self.config.fork, &self.config.files);
+        let stored = [&files.fork_facts, &files.state, &files.load_state];
+        let entries = self
+            .config
+            .storage
+            .data_dir
+            .as_ref()
+            .and_then(|dir| dir.read_dir().ok());
+        let has_source = !fork.urls.is_empty()
+            || self.flags.restore.is_some()
+            || stored.into_iter().flatten().any(|path| path.exists())
+            || entries.is_some_and(|mut entries| entries.next().is_some());
+        let no_url = "there is no network to fork; add `--fork-url`";
+        let (flag, reason) = match (&files.fork_facts, fork.offline) {
+            _ if has_source => return Ok(()),
+            // The start reports the missing file.
+            (Some(_), true) => return Ok(()),
+            (None, true) => (
+                "--fork-offline",
+                "it needs `--fork-facts FILE`; a run without `--fork-offline` writes that file",
+            ),
+            _ if fork.target.block.is_some() => ("--fork-block-number", no_url),
+            _ if fork.target.transaction.is_some() => ("--fork-transaction-hash", no_url),
+            _ => return Ok(()),
+        };
+        Err(CliError::Flag {
+            flag,
+            reason: reason.to_owned(),
+        })
+    }
+
     pub(super) fn run(self, printer: &Printer) -> Result<(), CliError> {
+        self.check_fork_source()?;
         for message in self.flags.compat.warnings() {
             printer.warning(&message);
         }

@@ -16,7 +16,7 @@ use crate::{
     message::{self, UpstreamQuery, UpstreamResponse},
     shared::Shared,
 };
-use alloy::primitives::Address;
+use alloy::primitives::{Address, keccak256};
 use futures::future::{join, join_all};
 use praline_chain::{
     Chain, ForkBase, ForkPoint, Rejection,
@@ -204,7 +204,23 @@ impl Fetcher {
         }
     }
 
-    /// Fetches facts, and those that `call` will probably read. Both requests run concurrently.
+    /// Returns the keys that a call will probably read. Its later rounds get the same list without a request.
+    async fn predict(&self, at: ForkPoint, call: String) -> Option<Vec<FactKey>> {
+        let key = ("prediction".to_owned(), keccak256(&call).to_string());
+        if let Some(json) = self.responses.get(at.hash, &key) {
+            return serde_json::from_str(&json).ok();
+        }
+        let response = self.query(at, UpstreamQuery::AccessList(at, call)).await;
+        let UpstreamResponse::AccessList(listed) = response.ok()? else {
+            return None;
+        };
+        self.responses
+            .insert(at.hash, key, &serde_json::to_string(&listed).ok()?);
+        Some(listed)
+    }
+
+    /// Fetches facts, and those that `call` will probably read. Both requests run concurrently. If some keys of a
+    /// call are cached, only their facts are returned: with those, the call may not reach the others.
     pub(crate) async fn fetch(
         &self,
         keys: Vec<FactKey>,
@@ -213,13 +229,13 @@ impl Fetcher {
         let chain = self.shared.head();
         let at = chain.fork().ok_or(UpstreamError::NoUrl)?.point();
         let wanted = with_accounts(&chain, keys);
-        let hint = async {
-            let query = call.map(|call| UpstreamQuery::AccessList(at, call));
-            match query {
-                Some(query) => self.query(at, query).await.ok(),
-                None => None,
+        if let Some(own) = self.own().filter(|_| call.is_some()) {
+            let cached = own.cached_facts(at, wanted.iter().copied().collect()).await;
+            if is_progress(&chain, &cached) {
+                return Ok(vec![cached]);
             }
-        };
+        }
+        let hint = async { self.predict(at, call?).await };
         let (facts, hint) = join(self.facts(at, wanted.iter().copied().collect()), hint).await;
         let facts = facts.map_err(|error| {
             WriteError::Rejected(Rejection::Upstream {
@@ -228,7 +244,7 @@ impl Fetcher {
             })
         });
         let mut lists = vec![facts?];
-        if let Some(UpstreamResponse::AccessList(listed)) = hint {
+        if let Some(listed) = hint {
             let listed = with_accounts(&chain, listed);
             let more = listed.difference(&wanted).copied().collect();
             // Only the requested facts are required.
@@ -292,6 +308,14 @@ fn with_accounts(chain: &Chain, keys: Vec<FactKey>) -> BTreeSet<FactKey> {
     let accounts: Vec<_> = keys.iter().filter_map(account_of).collect();
     let all = accounts.into_iter().chain(keys);
     all.filter(|key| chain.state().lacks(key)).collect()
+}
+
+/// Returns whether a chain can use any of these facts, which it lacks. A slot needs its account.
+pub(crate) fn is_progress(chain: &Chain, facts: &Facts) -> bool {
+    let mut owners = facts.slots.iter().map(|slot| FactKey::Account(slot.0));
+    !facts.accounts.is_empty()
+        || !facts.block_hashes.is_empty()
+        || owners.any(|owner| !chain.state().lacks(&owner))
 }
 
 /// Divides facts into writes that fit into log entries.

@@ -170,6 +170,11 @@ pub trait Upstream: Send + Sync + fmt::Debug + 'static {
         keys: Vec<FactKey>,
     ) -> BoxFuture<'_, Result<Facts, UpstreamError>>;
 
+    /// Returns those of the values that need no request.
+    fn cached_facts(&self, _at: ForkPoint, _keys: Vec<FactKey>) -> BoxFuture<'_, Facts> {
+        Box::pin(async { Facts::default() })
+    }
+
     /// Returns the keys that a call (a JSON object) will probably read at a block. The list may be empty.
     fn access_list(&self, at: ForkPoint, call: String) -> BoxFuture<'_, Vec<FactKey>>;
 

@@ -10,7 +10,7 @@ use praline_chain::{
     ForkBase, Rejection,
     command::{Answer, Body},
     evm::execute::ExecutionError,
-    facts::{FactKey, Facts},
+    facts::{FactKey, Facts, Speculation},
 };
 use praline_types::task::block_in_place;
 use std::{collections::BTreeSet, sync::Arc};
@@ -183,11 +183,12 @@ impl Producer {
     /// Requests unknown facts from the nodes whose clients wait for them, or from this node.
     pub(super) fn request_facts(
         &mut self,
-        keys: Vec<FactKey>,
+        mut keys: Vec<FactKey>,
         askers: impl IntoIterator<Item = Submission>,
     ) {
-        let keys: BTreeSet<FactKey> = keys.into_iter().collect();
-        let keys: Vec<FactKey> = keys.into_iter().collect();
+        // The order stays, because later keys rest on more guesses.
+        let mut seen = BTreeSet::new();
+        keys.retain(|key| seen.insert(*key));
         if keys.is_empty() {
             return;
         }
@@ -198,6 +199,7 @@ impl Producer {
             asker.reply.send(Submitted::Rejected(rejection));
         }
         if !is_requested {
+            keys.truncate(Speculation::FIRST_KEYS);
             self.missing.add(keys.clone());
             add_list(&mut self.awaited, keys);
         }

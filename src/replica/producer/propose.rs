@@ -8,7 +8,7 @@ use alloy::primitives::{Bytes, keccak256};
 use futures::future::BoxFuture;
 use praline_chain::{
     Chain, Rejection,
-    command::{Answer, Body, Command, Entry, Envelope, Extension, Outcome},
+    command::{Answer, Body, Entry, Envelope, Extension, Outcome},
 };
 use praline_consensus::{MAX_ENTRY_BYTES, ProposeError};
 use praline_types::{
@@ -54,7 +54,11 @@ impl Producer {
         extension: &Extension,
     ) {
         // Pruning reads the archive, which must have all blocks of the tip. Nodes fetch facts for their applied chain.
-        let is_alone = matches!(extension, Extension::Prune { .. } | Extension::Refresh(_));
+        let is_refresh = matches!(
+            extension,
+            Extension::Refresh(_) | Extension::RefreshOnward(_)
+        );
+        let is_alone = is_refresh || matches!(extension, Extension::Prune { .. });
         if is_alone && !self.settle().await {
             return refuse_without_leader(vec![submission.reply], false);
         }
@@ -74,10 +78,9 @@ impl Producer {
             complete: true,
         }];
         let (body, extension) = (Body::Admit(Vec::new()), Some(extension.clone()));
-        let command = Arc::clone(&submission.command);
         self.propose_envelope(answers, body, extension, Vec::new(), vec![submission.reply])
             .await;
-        if matches!(*command, Command::Extension(Extension::Refresh(_))) {
+        if is_refresh {
             self.settle().await;
         }
     }

@@ -4,7 +4,10 @@
 use super::Router;
 use crate::{
     api::WriteError,
-    fork::source::{ForkTarget, UpstreamError},
+    fork::{
+        fetcher::is_progress,
+        source::{ForkTarget, UpstreamError},
+    },
 };
 use futures::future::{BoxFuture, FutureExt as _};
 use praline_chain::{
@@ -48,7 +51,10 @@ impl Router {
             let keys = lacked(&branch, keys);
             let (mut facts, mut unknown) = shared_facts(main, &branch, &keys);
             let has_one_fork = main.fetcher.fork_point() == self.fetcher.fork_point();
-            if has_one_fork && !unknown.is_empty() {
+            // With the known values, a call may not reach its other keys.
+            let is_predictable = call.is_some();
+            let is_enough = |facts: &Facts| is_predictable && is_progress(&branch, facts);
+            if has_one_fork && !unknown.is_empty() && !is_enough(&facts) {
                 match main.fetch_facts(unknown, call.clone()).await {
                     // A branch needs no majority.
                     Ok(()) | Err(WriteError::Unavailable(_)) => {}
@@ -58,7 +64,7 @@ impl Router {
             }
             let mut lists = vec![facts];
             // The main chain has left the fork, or needs no facts about a storage that it has replaced.
-            if !unknown.is_empty() {
+            if !unknown.is_empty() && !is_enough(&lists[0]) {
                 lists.extend(self.fetcher.fetch(unknown, call).await?);
             }
             Ok(lists)

@@ -32,8 +32,8 @@ use futures::{
 };
 use praline_chain::{
     Rejection,
-    command::{Command, Outcome, Write},
-    facts::FactKey,
+    command::{Command, Extension, Outcome, Write},
+    facts::{FactKey, Speculation},
     limits::NodeLimits,
     load::LoadStep,
     session::Anchor,
@@ -147,8 +147,7 @@ impl Router {
         request: RequestId,
         note: &str,
     ) -> Result<Outcome, WriteError> {
-        // Only the first round prefetches the call's predicted reads.
-        let mut call = self
+        let call = self
             .fetcher
             .fork_point()
             .and_then(|_| fetcher::call_of(command.as_write()?));
@@ -156,7 +155,14 @@ impl Router {
         let attempts = Attempts::new(request);
         let may_happen = || attempts.may_happen() || self.has_begun(&attempts.request);
         // Each round brings new facts, so their number bounds the rounds.
-        let mut facts = 0;
+        let limit = self.limits.fork_facts;
+        let mut speculation = Speculation::new(limit.value);
+        // These name their keys without an execution, so none is a guess.
+        let is_exact = matches!(
+            command,
+            Command::Write(Write::Load(_) | Write::LoadFirst { .. })
+                | Command::Extension(Extension::AccountCheats(_))
+        );
         loop {
             let keys = match self.attempt(&attempts, command).await {
                 Err(WriteError::Rejected(Rejection::MissingFacts(keys))) => keys,
@@ -166,16 +172,15 @@ impl Router {
                 }
                 result => return result,
             };
-            let limit = self.limits.fork_facts;
-            let fetched = if facts > limit.value {
+            let fetched = if let Some(round) = speculation.next_round(&keys) {
+                let keys = if is_exact { keys } else { round };
+                self.fetch_facts(keys, call.clone()).await
+            } else {
                 let reason = format!(
                     "one request may fetch {limit} new accounts and slots of the live network; those so \
                      far are kept, so send it again"
                 );
                 Err(Rejection::Upstream { reason, keys }.into())
-            } else {
-                facts += keys.len().max(1);
-                self.fetch_facts(keys, call.take()).await
             };
             attempts.set_may_happen(may_happen());
             if fetched.is_err() && attempts.may_happen() {

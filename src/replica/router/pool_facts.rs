@@ -5,7 +5,7 @@ use super::Router;
 use futures::channel::oneshot;
 use praline_chain::{
     evm::{execute::ExecutionError, time_limit::TimeLimit},
-    facts::FactKey,
+    facts::{FactKey, Speculation},
 };
 use std::{collections::VecDeque, sync::Arc};
 
@@ -27,10 +27,8 @@ impl Router {
 
     /// Fetches until the next block lacks nothing. After an error, the leader asks again with its next block.
     async fn complete_pool(&self, mut calls: VecDeque<String>) {
-        let mut facts = 0;
-        while facts <= self.limits.fork_facts.value {
-            let keys = self.lacked_by_pool().await;
-            facts += keys.len();
+        let mut speculation = Speculation::new(self.limits.fork_facts.value);
+        while let Some(keys) = speculation.next_round(&self.lacked_by_pool().await) {
             if keys.is_empty() || self.fetch_facts(keys, calls.pop_front()).await.is_err() {
                 return;
             }

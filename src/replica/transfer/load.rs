@@ -69,7 +69,7 @@ pub fn check(chain: &Chain, parts: &[Arc<LoadPart>]) -> Result<(), Rejection> {
 pub async fn load_dump(backend: &dyn Backend, dump: &Dump) -> Result<(), LoadError> {
     let chain = backend.read().await.map_err(WriteError::from)?;
     let Some(record) = dump.fork().filter(|_| dump.needs_own_fork(&chain)) else {
-        return load_with(backend, dump, Write::Load).await;
+        return load_with(backend, dump, Mode::Replace).await;
     };
     // A damaged dump must not replace the chain.
     block_in_place(|| prepare(dump))?;
@@ -80,12 +80,46 @@ pub async fn load_dump(backend: &dyn Backend, dump: &Dump) -> Result<(), LoadErr
     backend.write(fork).await?;
     let loading = async {
         complete_fork(backend, record, Some(dump)).await?;
-        load_with(backend, dump, Write::Load).await
+        load_with(backend, dump, Mode::Replace).await
     };
     match loading.await {
         Err(LoadError::Write(error)) => Err(interrupted(error, "its fork").into()),
         loaded => loaded,
     }
+}
+
+/// Loads a dump as anvil does: accounts keep the slots that it lacks, and the snapshots stay, with their blocks.
+#[doc(hidden)]
+pub async fn merge_dump(backend: &dyn Backend, dump: &Dump) -> Result<(), LoadError> {
+    let chain = backend.read().await.map_err(WriteError::from)?;
+    if dump.fork().is_some() && dump.needs_own_fork(&chain) {
+        return load_dump(backend, dump).await;
+    }
+    let mut last_kept = chain.live_snapshots().map(|(_, number, _)| number).max();
+    if last_kept.is_some() {
+        match backend.write_extension(Extension::LoadsKeepSnapshots).await {
+            // With a member of an older version, the snapshots end.
+            Err(WriteError::Rejected(_)) => last_kept = None,
+            written => drop(written?),
+        }
+    }
+    load_with(backend, dump, Mode::Merge { last_kept }).await?;
+    let is_left_out = |(number, hash): &(u64, _)| {
+        Some(*number) <= last_kept
+            && backend.archive().block_hash(*number).ok().flatten() != Some(*hash)
+    };
+    if last_kept.is_some()
+        && let Some((number, _)) = block_in_place(|| {
+            dump.blocks_with_transactions(&chain)
+                .into_iter()
+                .rfind(is_left_out)
+        })
+    {
+        tracing::warn!(
+            "the dump's state is loaded, but not its transactions up to block {number}, because a snapshot needs the chain's own blocks"
+        );
+    }
+    Ok(())
 }
 
 /// Completes a fork that has just begun from `record`: adds its facts, and the accounts of the genesis file, if there
@@ -106,27 +140,48 @@ pub fn is_taken(error: &WriteError) -> bool {
 
 /// Loads a dump at a start that has claimed the chain.
 pub async fn load_first(backend: &dyn Backend, dump: &Dump) -> Result<(), LoadError> {
-    let write = |part| Write::LoadFirst { part, newest: None };
-    load_with(backend, dump, write).await
+    load_with(backend, dump, Mode::Start).await
 }
 
-async fn load_with(
-    backend: &dyn Backend,
-    dump: &Dump,
-    write: fn(Arc<LoadPart>) -> Write,
-) -> Result<(), LoadError> {
+/// How a dump meets the chain.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Mode {
+    /// It initializes a new chain.
+    Start,
+    /// Its accounts and blocks replace the chain's.
+    Replace,
+    /// The slots that it lacks stay, and so do the blocks up to `last_kept`.
+    Merge { last_kept: Option<u64> },
+}
+
+async fn load_with(backend: &dyn Backend, dump: &Dump, mode: Mode) -> Result<(), LoadError> {
     if let Some(record) = dump.fork() {
         add_facts(backend, record).await?;
     }
     let chain = backend.read().await.map_err(WriteError::from)?;
-    let parts = block_in_place(|| prepare_for(dump, &chain))?;
+    let (parts, last_kept) = block_in_place(|| match mode {
+        Mode::Merge { last_kept } => {
+            Ok((divided(dump.merging_steps(&chain, last_kept)?)?, last_kept))
+        }
+        Mode::Start | Mode::Replace => prepare_for(dump, &chain).map(|parts| (parts, None)),
+    })?;
+    let is_start = mode == Mode::Start;
+    let write: fn(Arc<LoadPart>) -> Write = if is_start {
+        |part| Write::LoadFirst { part, newest: None }
+    } else {
+        Write::Load
+    };
     write_parts(backend, &parts, write).await?;
-    let is_start = matches!(write(Arc::default()), Write::LoadFirst { .. });
-    for traces in block_in_place(|| dump.traces_for(&chain)) {
+    for mut traces in block_in_place(|| dump.traces_for(&chain)) {
+        if let Extension::Traces(blocks) = &mut traces {
+            blocks.retain(|(number, _)| Some(*number) > last_kept);
+        }
         let written = retried(is_start, || backend.write_extension(traces.clone())).await;
         written.map_err(|error| interrupted(error, "its blocks"))?;
     }
-    for mark in marks_of_pruning(backend, dump) {
+    // They would prune the blocks that stay.
+    let marks = last_kept.is_none().then(|| marks_of_pruning(backend, dump));
+    for mark in marks.unwrap_or_default() {
         match retried(is_start, || backend.write_extension(mark.clone())).await {
             // With a member of an older version, the gap stays one.
             Ok(_) | Err(WriteError::Rejected(_)) => {}

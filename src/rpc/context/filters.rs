@@ -1,9 +1,9 @@
 //! Implements filters (`eth_newFilter` and related methods).
 //!
-//! A filter expires after a few minutes without a poll. On the main chain of a cluster it belongs to all members
-//! ([`shared`]); any other one is local to its node. A chain
-//! hands each event to its filters before it goes on, so no speed of mining loses one, and a poll sees the changes of
-//! all acknowledged writes. Events are matched when a filter is polled, outside the lock.
+//! A filter without polls stays while there is room for it, unless the config has a timeout. On the main chain of a
+//! cluster it belongs to all members ([`shared`]); any other one is local to its node. A chain hands each event to its
+//! filters before it goes on, so no speed of mining loses one, and a poll sees the changes of all acknowledged writes.
+//! Events are matched when a filter is polled, outside the lock.
 //!
 //! The number of filters, the size of their events and the number of changes per response are limited. A filter that
 //! falls too far behind is removed, because a gap would mislead its client.
@@ -20,8 +20,8 @@ use super::{
 use crate::protocol::{
     block_size::SHORT_BYTES,
     error::RpcError,
-    format::{Json, log, write_data},
-    limits::{Group, Limit, Limits},
+    format::{Json, joined, log, write_data},
+    limits::{FILTER_IDLE_SECONDS, Group, Limit, Limits},
     params::{FilterCriteria, FilterRange},
     response::too_large,
 };
@@ -30,9 +30,12 @@ use parking_lot::{Mutex, MutexGuard};
 use praline_chain::block::BlockRecord;
 use praline_replica::{EventHook, api::ChainEvent, branch::BranchHandle};
 use praline_types::{ByteBudget, Reservation};
-use std::{sync::Arc, time::Duration};
+use std::{ops::RangeInclusive, sync::Arc, time::Duration};
 use store::{ChainFilters, ChainId, Event, Filter, MAIN, SHARED, Store};
 use tokio::sync::Semaphore;
+
+/// The time without a poll after which a filter's client may be gone.
+const STALE: Duration = Duration::from_mins(5);
 
 /// The kind of a filter.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -75,6 +78,15 @@ impl Room {
             permits: Arc::new(Semaphore::new(count.value)),
             criteria_budget: ByteBudget::new(criteria_bytes.value),
         }
+    }
+
+    /// Returns whether three quarters of the filters or of their memory are in use.
+    fn is_scarce(&self) -> bool {
+        self.permits.available_permits() <= self.count.value / 4
+            || self
+                .criteria_budget
+                .reserve(self.criteria_bytes.value / 4)
+                .is_none()
     }
 
     fn reserve(&self, bytes: usize) -> Result<Reservation, RpcError> {
@@ -151,13 +163,22 @@ impl Filters {
         }
     }
 
-    /// Returns whether the chain or one of its branches has a filter that has not expired.
+    /// Returns the time without a poll for which a filter is certain to stay.
+    fn guaranteed_idle(&self) -> Duration {
+        if self.idle.as_secs() == FILTER_IDLE_SECONDS {
+            STALE
+        } else {
+            self.idle
+        }
+    }
+
+    /// Returns whether the chain or one of its branches has a filter that was polled recently.
     pub(crate) fn is_used(&self) -> bool {
         let (now, store) = (self.host.uptime(), self.store.lock());
         let chains = store.chains().into_iter().filter_map(|id| store.get(id));
         chains
             .flat_map(|chain| chain.filters.values())
-            .any(|filter| now.saturating_sub(filter.used) < self.idle)
+            .any(|filter| now.saturating_sub(filter.used) < self.guaranteed_idle())
     }
 
     /// Returns the function with which the main chain moves each event from its channel to the filters.
@@ -186,12 +207,28 @@ impl Filters {
         self.current().change(self.chain, work)
     }
 
-    /// Removes the expired local filters of all chains. Called periodically.
+    /// Removes the expired filters of all chains. Called periodically.
     pub(crate) fn tick(&self) {
-        let (now, mut store) = (self.host.uptime(), self.current());
-        let is_used = |filter: &Filter| now.saturating_sub(filter.used) < self.idle;
-        for id in store.chains().into_iter().filter(|id| *id != SHARED) {
-            store.change(id, |chain| chain.retain(is_used));
+        self.expire(self.host.uptime());
+    }
+
+    fn expire(&self, now: Duration) {
+        let mut store = self.current();
+        let idle_max = self.rooms.each_ref().map(|room| {
+            if room.is_scarce() {
+                self.guaranteed_idle()
+            } else {
+                self.idle
+            }
+        });
+        for id in store.chains() {
+            let stays = |filter: &Filter| {
+                let idle_max = idle_max[filter.group as usize];
+                // The timeout of shared filters allows for the reports of other members.
+                (id == SHARED && idle_max == self.idle)
+                    || now.saturating_sub(filter.used) < idle_max
+            };
+            store.change(id, |chain| chain.retain(stays));
         }
     }
 
@@ -217,6 +254,7 @@ impl Filters {
             kind,
             group,
             next: 0,
+            earlier: None,
             polls: shared::Polls::default(),
             delivered: Arc::default(),
             used: self.host.uptime(),
@@ -242,6 +280,28 @@ impl Filters {
             chain.insert(id.clone(), filter);
         });
         Ok(id)
+    }
+
+    /// Makes a list of the logs in `blocks` the first changes of a new local filter.
+    pub(crate) fn begin_with(
+        &self,
+        id: &str,
+        logs: Json,
+        blocks: RangeInclusive<u64>,
+        group: Group,
+    ) -> Result<(), RpcError> {
+        let (first_block, last_block) = blocks.into_inner();
+        let memory = self.reserve(logs.as_bytes().len(), group)?;
+        let begin = |filter: &mut Filter| {
+            if logs.as_bytes() != b"[]" {
+                filter.delivered = Arc::new(Delivered::new(first_block));
+            }
+            filter.earlier = Some((logs, memory));
+        };
+        self.change(|chain| {
+            chain.skip_blocks(id, last_block);
+            chain.update(id, begin).ok_or_else(not_found)
+        })
     }
 
     /// Reserves memory for the criteria of a subscription of this group.
@@ -275,17 +335,24 @@ impl Filters {
     /// Returns the changes since the last request.
     pub(crate) fn changes(&self, id: &str) -> Result<Json, RpcError> {
         let now = self.host.uptime();
-        let read = self.change(|chain| Some((chain.touch(id, now)?, chain.read(id)?)));
-        let (kind, (events, delivered)) = read.ok_or_else(not_found)?;
+        let read = self.change(|chain| {
+            let earlier = chain.update(id, |filter| filter.earlier.take())?;
+            Some((chain.touch(id, now)?, earlier, chain.read(id)?))
+        });
+        let (kind, earlier, (events, delivered)) = read.ok_or_else(not_found)?;
         let changes = Changes::of(
             &kind,
             &events,
             &delivered,
             (self.max_changes, self.max_bytes),
         );
-        changes.inspect_err(|_| {
+        let changes = changes.inspect_err(|_| {
             // The client never receives these changes, so the filter would have a gap.
             self.remove(id);
+        })?;
+        Ok(match earlier {
+            Some((logs, _memory)) => joined(logs, changes),
+            None => changes,
         })
     }
 

@@ -31,12 +31,13 @@ use crate::{
     },
 };
 use alloy::{eips::BlockNumberOrTag, primitives::B256};
-use network::{fork_of, hex, is_before, pass, text, values};
+use network::{fork_of, hex, is_before, is_up_to, pass, text, values};
+use praline_replica::upstream::UpstreamError;
 use praline_types::parsed_json_bytes;
 use serde_json::{Value, json, value::RawValue};
 use std::{collections::HashMap, sync::Arc};
 
-pub(crate) use network::{joined, with_facts};
+pub(crate) use network::with_facts;
 
 /// The maximum parsed size of a call that is used as a prefetch hint, in bytes.
 const PARSED_BYTES_MAX: usize = 1 << 20;
@@ -112,6 +113,14 @@ async fn earlier_transaction(
     if view.chain().pool().get(&hash).is_some() || view.transaction(hash)?.is_some() {
         return Ok(None);
     }
+    // These responses name their block themselves.
+    if matches!(
+        name,
+        "eth_getTransactionByHash" | "eth_getTransactionReceipt"
+    ) {
+        let found = pass(call, name, json!([hash]).to_string()).await?;
+        return Ok(is_up_to(found.as_bytes(), fork).then_some(found));
+    }
     if !is_before(call, &json!([hash]), "eth_getTransactionByHash", fork).await? {
         return Ok(None);
     }
@@ -148,7 +157,17 @@ async fn fee_history(
     list[0] = hex(last + 1 - oldest);
     list[1] = hex(last);
     let earlier = Value::Array(list.clone()).to_string();
-    let before = pass(call, "eth_feeHistory", earlier).await?;
+    let asked = async {
+        let _turn = call.upstream_turn().await;
+        call.backend
+            .call_upstream("eth_feeHistory".to_owned(), earlier)
+            .await
+    };
+    let before = match asked.await {
+        // Offline, the history begins with the fork's block. Clients ask for it before each transaction.
+        Err(UpstreamError::NoUrl) if newest >= fork.number => return Ok(None),
+        response => Json::raw(response?),
+    };
     if newest <= fork.number {
         return Ok(Some(before));
     }
@@ -161,10 +180,13 @@ async fn fee_history(
     };
     let own = Value::Array(list).to_string();
     let after = method.call(call.clone(), Some(&own)).await?;
-    let parse = |json: Json| serde_json::from_slice::<Value>(&json.into_bytes());
-    let (Ok(mut before), Ok(mut after)) = (parse(before), parse(after)) else {
-        return Ok(None);
-    };
+    Ok(joined_fees(&before, &after))
+}
+
+/// Joins two consecutive fee histories.
+fn joined_fees(before: &Json, after: &Json) -> Option<Json> {
+    let parse = |json: &Json| serde_json::from_slice::<Value>(json.as_bytes()).ok();
+    let (mut before, mut after) = (parse(before)?, parse(after)?);
     for name in [
         "baseFeePerGas",
         "baseFeePerBlobGas",
@@ -183,7 +205,7 @@ async fn fee_history(
         }
         first.append(second);
     }
-    Ok(Some(Json::raw(before.to_string())))
+    Some(Json::raw(before.to_string()))
 }
 
 /// Runs a method. A read sees one state of the chain.

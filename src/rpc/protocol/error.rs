@@ -398,6 +398,14 @@ impl RpcError {
         self.object.message()
     }
 
+    /// Returns why a transaction was rejected, if this is such an error.
+    pub(crate) fn rejection(&self) -> Option<&Rejection> {
+        match self.cause.as_deref() {
+            Some(Cause::Rejected(rejection)) => Some(rejection),
+            _ => None,
+        }
+    }
+
     /// Returns whether the cluster did not respond.
     pub(crate) fn is_outage(&self) -> bool {
         matches!(self.code(), LIMIT_EXCEEDED | RESOURCE_UNAVAILABLE)

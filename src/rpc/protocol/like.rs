@@ -59,6 +59,17 @@ pub struct Persona {
     pub(crate) guards_pool: bool,
     /// Whether `evm_setAccount…` and `miner_start` mine a block.
     pub(crate) mines_changes: bool,
+    /// Whether a call is from the first account by default, and its sender is given the ether that it lacks.
+    pub(crate) sponsors_calls: bool,
+    /// Whether the first poll of a filter with a `fromBlock` also returns the logs of blocks that were mined before.
+    pub(crate) filters_look_back: bool,
+    /// Whether the pool goes by the fee cap alone: it defaults to the gas price, must reach the base fee, and decides
+    /// on a replacement.
+    pub(crate) goes_by_fee_cap: bool,
+    /// Whether each receipt has `blockTimestamp` and `blobGasPrice`.
+    pub(crate) extends_receipts: bool,
+    /// Whether `anvil_loadState` keeps the slots that a dump lacks, and the snapshots.
+    pub(crate) merges_dumps: bool,
 }
 
 /// What automine does with transactions that are not mined at once.
@@ -117,6 +128,11 @@ pub(crate) const OWN: Persona = Persona {
     interval_leads: true,
     guards_pool: false,
     mines_changes: false,
+    sponsors_calls: false,
+    filters_look_back: false,
+    goes_by_fee_cap: false,
+    extends_receipts: false,
+    merges_dumps: false,
 };
 
 const ANVIL: Persona = Persona {
@@ -145,6 +161,11 @@ const ANVIL: Persona = Persona {
     interval_leads: true,
     guards_pool: false,
     mines_changes: false,
+    sponsors_calls: false,
+    filters_look_back: true,
+    goes_by_fee_cap: true,
+    extends_receipts: true,
+    merges_dumps: true,
 };
 
 const GANACHE: Persona = Persona {
@@ -180,6 +201,11 @@ const GANACHE: Persona = Persona {
     interval_leads: true,
     guards_pool: false,
     mines_changes: true,
+    sponsors_calls: false,
+    filters_look_back: false,
+    goes_by_fee_cap: false,
+    extends_receipts: false,
+    merges_dumps: false,
 };
 
 const HARDHAT: Persona = Persona {
@@ -217,6 +243,11 @@ const HARDHAT: Persona = Persona {
     interval_leads: false,
     guards_pool: true,
     mines_changes: false,
+    sponsors_calls: true,
+    filters_look_back: true,
+    goes_by_fee_cap: false,
+    extends_receipts: false,
+    merges_dumps: false,
 };
 
 impl Like {

@@ -116,8 +116,9 @@ macro_rules! table {
             /// Logs, filters and subscriptions: Changes that `eth_getFilterChanges` has not fetched. A filter with more
             /// is removed.
             filter_changes: usize, filter_changes_max: NonZeroU32 = 100_000, [1, 1, 1];
-            /// Logs, filters and subscriptions: Time after which an unused filter is removed.
-            filter_idle: Duration, filter_idle_seconds: NonZeroU64 = 300, [1, 1, 1];
+            /// Logs, filters and subscriptions: Time after which an unused filter is removed. With the default of 30 days,
+            /// five minutes are enough while three quarters of `filters_max` or `criteria_bytes_max` are in use.
+            filter_idle: Duration, filter_idle_seconds: NonZeroU64 = $crate::protocol::limits::FILTER_IDLE_SECONDS, [1, 1, 1];
             /// Logs, filters and subscriptions: Memory for the blocks that filters or subscribers have not read. Those
             /// with the oldest unread block of the node end.
             filter_bytes: usize, filter_bytes_max: NonZeroU32 = 128 << 20, [1, 1, 1];
@@ -159,6 +160,9 @@ macro_rules! table {
 }
 #[cfg(feature = "server")]
 pub(crate) use table;
+
+/// The default of `filter_idle_seconds`. ethers polls a filter only after a new block, which may take days on a dev chain.
+pub(crate) const FILTER_IDLE_SECONDS: u64 = 30 * 86_400;
 
 /// The minimum default for concurrent EVM runs: one each for pages of other sites, remote machines and local programs.
 /// With two, one page could block all clients of a container.

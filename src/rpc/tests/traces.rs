@@ -280,12 +280,12 @@ async fn calls_are_traced_with_overrides_and_inside_a_block() {
         message.starts_with("transaction index 9 out of range for block 0x"),
         "{message}"
     );
-    let pending = json!([request, "pending"]);
+    let pending = json!([request, "pending", {"txIndex": "0x0"}]);
     assert_eq!(
         servers.error(1, "debug_traceCall", pending).await,
         (
             -32000,
-            "tracing on top of pending is not supported".to_owned()
+            "`txIndex` needs a mined block, not `pending`".to_owned()
         )
     );
     let poor = json!([{"from": EMPTY_ACCOUNT, "to": CONTRACT, "value": "0x1"}, "latest"]);

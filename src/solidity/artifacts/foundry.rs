@@ -19,35 +19,70 @@ pub struct FoundryConfig {
     files: Vec<Table>,
     profile: String,
     variables: HashMap<String, String>,
+    problem: Option<String>,
 }
 
-fn table(path: &Path) -> Option<Table> {
-    toml::from_slice(without_bom(&fs::read(path).ok()?)).ok()
+/// Reads a file. An error names the line but does not quote it, because it may have an API key.
+fn table(path: &Path) -> Result<Table, String> {
+    let bytes =
+        fs::read(path).map_err(|error| format!("cannot read {}: {error}", path.display()))?;
+    let text = without_bom(&bytes);
+    toml::from_slice(text).map_err(|error| {
+        let before = error
+            .span()
+            .and_then(|span| text.get(..span.start))
+            .unwrap_or_default();
+        let line = before.split(|byte| *byte == b'\n').count();
+        format!("{}:{line}: {}", path.display(), error.message())
+    })
 }
 
 impl FoundryConfig {
     /// Reads the config in a directory. One that is no TOML has no settings, and forge reports that.
     pub fn read(project: &Path) -> Option<Self> {
-        let path = project.join(CONFIG);
+        Self::read_file(&project.join(CONFIG), project)
+    }
+
+    /// Reads a config with the `.env` in the directory `project`.
+    #[doc(hidden)]
+    pub fn read_file(path: &Path, project: &Path) -> Option<Self> {
         if !path.is_file() {
             return None;
         }
         let variables = fs::read(project.join(".env")).unwrap_or_default();
         let mut config = Self {
-            files: table(&path).into_iter().collect(),
+            files: Vec::new(),
             profile: DEFAULT_PROFILE.to_owned(),
-            variables: dotenvy::from_read_iter(without_bom(&variables))
-                .flatten()
-                .collect(),
+            variables: HashMap::new(),
+            problem: None,
         };
+        // As in Foundry, the first value of a variable counts.
+        for (name, value) in dotenvy::from_read_iter(without_bom(&variables)).flatten() {
+            config.variables.entry(name).or_insert(value);
+        }
+        config.add_file(path);
         if let Some(profile) = config.variable("FOUNDRY_PROFILE") {
             config.profile = profile;
         }
         let extends = config.values("extends").next();
         let base = extends.and_then(|extends| extends.get("path").unwrap_or(extends).as_str());
-        let base = base.and_then(|base| table(&project.join(base)));
-        config.files.extend(base);
+        if let Some(base) = base.map(|base| path.with_file_name(base)) {
+            config.add_file(&base);
+        }
         Some(config)
+    }
+
+    fn add_file(&mut self, path: &Path) {
+        match table(path) {
+            Ok(file) => self.files.push(file),
+            Err(problem) => self.problem = Some(problem),
+        }
+    }
+
+    /// Returns why a file of the config was left out, with its path and line.
+    #[doc(hidden)]
+    pub fn problem(&self) -> Option<&str> {
+        self.problem.as_deref()
     }
 
     /// Returns a variable of the environment, or else of `.env`.
@@ -83,7 +118,11 @@ impl FoundryConfig {
     pub fn endpoints(&self) -> BTreeMap<&str, Vec<&str>> {
         const KEY: &str = "rpc_endpoints";
         let outside = self.files.iter().filter_map(|file| file.get(KEY));
-        let tables = self.values(KEY).chain(outside).filter_map(Value::as_table);
+        let tables = self
+            .values(KEY)
+            .chain(self.values("rpc-endpoints"))
+            .chain(outside)
+            .filter_map(Value::as_table);
         let mut endpoints = BTreeMap::new();
         for (name, entry) in tables.flatten() {
             let mut keys = ["endpoint", "url", "endpoints"].into_iter();

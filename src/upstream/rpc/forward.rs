@@ -12,6 +12,7 @@ use praline_chain::ForkPoint;
 use praline_replica::upstream::UpstreamError;
 use serde::Deserialize;
 use serde_json::{json, value::RawValue};
+use std::sync::atomic::Ordering::Relaxed;
 
 /// The number of blocks by which a server behind a load balancer may lag.
 const LAG_BLOCKS_MAX: u64 = 1_000;
@@ -20,17 +21,25 @@ const LIMIT_EXCEEDED: i64 = -32005;
 
 impl Endpoint {
     /// Returns the response to a call about blocks up to `at`. A search of several blocks that fails while the server
-    /// works is refused at once, so that the caller divides it.
+    /// works is refused at once, so that the caller divides it. `block` gets the block at the number of `at`, if
+    /// the server has returned it together with the response.
     pub(crate) async fn forward(
         &self,
         call: RpcCall,
         at: ForkPoint,
+        block: &mut Option<Box<RawValue>>,
     ) -> Result<Box<RawValue>, UpstreamError> {
         let (is_divisible, exists) = (is_divisible(&call), names_recent_block(&call, at));
         let mut tries = Tries::new(self);
         let mut has_worked = false;
+        let mut first = self.send_with_block(&call, at).await;
         loop {
-            let mut fault = match self.send_one(&call).await {
+            let reply;
+            (reply, *block) = match first.take() {
+                Some(first) => first,
+                None => (self.send_one(&call).await, None),
+            };
+            let mut fault = match reply {
                 Ok(json)
                     if json.get() == "null"
                         && (exists || self.names_recent_hash(&call, at).await?) =>
@@ -71,6 +80,26 @@ impl Endpoint {
                 }
             }
             tries.after_call(&fault).await?;
+        }
+    }
+
+    /// Sends a call in one batch with a read of the fork's block. Returns `None` if the server may refuse batches.
+    async fn send_with_block(
+        &self,
+        call: &RpcCall,
+        at: ForkPoint,
+    ) -> Option<(Reply, Option<Box<RawValue>>)> {
+        if self.proven.load(Relaxed) < 2 {
+            return None;
+        }
+        let read = RpcCall::new(
+            "eth_getBlockByNumber",
+            &json!([U64::from(at.number), false]),
+        );
+        let mut replies = self.send(&[call.clone(), read], &[0, 1]).await;
+        match (replies.pop()?, replies.pop()?) {
+            (Err(_), Err(fault)) if matches!(fault.kind, Kind::Lasting | Kind::Unknown) => None,
+            (block, reply) => Some((reply, block.ok().filter(|json| json.get() != "null"))),
         }
     }
 

@@ -141,7 +141,11 @@ async fn one_bad_response_does_not_keep_batches_small() {
 async fn forward(client: &Client, method: &str, params: Value) -> Result<String, UpstreamError> {
     let call = crate::rpc::RpcCall::new(method, &params);
     let endpoint = client.endpoints().unwrap().remove(0);
-    Ok(endpoint.forward(call, AT).await?.get().to_owned())
+    Ok(endpoint
+        .forward(call, AT, &mut None)
+        .await?
+        .get()
+        .to_owned())
 }
 
 #[tokio::test]

@@ -281,3 +281,55 @@ async fn a_nonce_that_both_sides_have_raised_is_the_higher_one() {
     assert_eq!(deploy(&mut own).await, deploy(&mut other).await);
     network.kill().await;
 }
+
+#[tokio::test]
+async fn number_and_time_go_on_and_the_report_names_what_contracts_will_notice() {
+    let dir = tempfile::tempdir().unwrap();
+    let genesis = json!({"gasLimit": "0x1c9c380", "difficulty": "0x0", "alloc": {DEV[0]: {"balance": "0xffffffffffffffff"}}, "config": {
+        "chainId": 31337, "homesteadBlock": 0, "eip150Block": 0, "eip155Block": 0, "eip158Block": 0, "byzantiumBlock": 0,
+        "constantinopleBlock": 0, "petersburgBlock": 0, "istanbulBlock": 0, "berlinBlock": 0, "londonBlock": 0,
+        "terminalTotalDifficulty": 0, "shanghaiTime": 0, "cancunTime": 1,
+    }});
+    std::fs::write(dir.path().join("genesis.json"), genesis.to_string()).unwrap();
+    let mut network = Running::start(dir.path(), 1, &["--genesis=genesis.json"]).await;
+    let fork = format!("--fork-url=http://127.0.0.1:{}", network.port);
+    let flags = [&*fork, "--data-dir=data"];
+    let mut node = Running::start(dir.path(), 1, &flags).await;
+    network
+        .ask("evm_setBlockGasLimit", json!([60_000_000]))
+        .await;
+    let contract = deploy(&mut node.nodes[0]).await;
+    assert_eq!(deploy(&mut network.nodes[0]).await, contract);
+    node.ask("anvil_mine", json!([98])).await;
+    node.ask("evm_mine", json!([4_000_000_000_u64])).await;
+    let url = format!("--url=http://127.0.0.1:{}", node.port);
+    for words in [
+        &["fork", "refresh", &url, "--dry-run"][..],
+        &["fork", "refresh", &url],
+    ] {
+        let report = run(dir.path(), words.to_vec()).await.stdout;
+        for text in [
+            "99 empty blocks",
+            "from shanghai to cancun",
+            "from 30000000 to 60000000",
+            &format!("deployed {}", contract.as_str().unwrap()),
+        ] {
+            assert!(report.contains(text), "{report}");
+        }
+    }
+    node.kill().await;
+    let mut node = Running::start(dir.path(), 1, &flags).await;
+    let head = node
+        .ask("eth_getBlockByNumber", json!(["latest", false]))
+        .await;
+    assert_eq!(
+        ["number", "timestamp", "gasLimit"].map(|field| quantity(&head[field])),
+        [100, 4_000_000_000, 60_000_000]
+    );
+    node.ask("eth_sendTransaction", storing(&contract, 1, 7))
+        .await;
+    assert_eq!(slot(&mut node.nodes[0], &contract, 1).await, word(7));
+    node.stop().await;
+    let verified = run(dir.path(), ["verify", "data/node1"]).await;
+    assert!(verified.status.success(), "{}", verified.stderr);
+}

@@ -12,9 +12,20 @@ const APART = ['baseFee', 'pendingNonce'];
 /** After any other difference, the chains are not alike. */
 export const endsSequence = (/** @type {string} */ aspect) => ![...OF_RESPONSE, ...APART].includes(aspect);
 
+const blocksOf = (changes) => changes?.map((change) => change.blockNumber ?? change.length);
+
 /** Results of which only a part can be equal on two chains. */
 const COMPARED = {
   eth_sendTransaction: (hash) => hash.length,
+  eth_newFilter: (id) => typeof id,
+  eth_newBlockFilter: (id) => typeof id,
+  eth_newPendingTransactionFilter: (id) => typeof id,
+  eth_getFilterChanges: blocksOf,
+  eth_getFilterLogs: blocksOf,
+  eth_getLogs: blocksOf,
+  eth_getTransactionByHash: ({ type, nonce, gas, gasPrice, maxFeePerGas, maxPriorityFeePerGas }) => [type, nonce, gas, maxFeePerGas ?? gasPrice, maxPriorityFeePerGas],
+  eth_getTransactionReceipt: (receipt) =>
+    receipt && { ...receipt, blockHash: null, transactionHash: null, blockTimestamp: typeof receipt.blockTimestamp, logs: blocksOf(receipt.logs) },
   evm_snapshot: (id) => typeof id,
   evm_mine_detailed: (blocks) => blocks.map(({ number, transactions }) => [number, transactions.length]),
   hardhat_dropTransaction: (result) => (typeof result === 'string' ? result.length : result),
@@ -30,6 +41,7 @@ async function observe(server, step, memory) {
   // Nodes differ in whether they use the ids of reverted snapshots again.
   if (result === true && method === 'evm_revert') memory.snapshots.splice(step.includes('OLDEST') ? 0 : -1);
   if (!error && method === 'eth_sendTransaction') memory.hash = result;
+  if (!error && /^eth_new.*Filter$/.test(method)) memory.filter = result;
   if (!error && method === 'hardhat_dumpState') memory.dump = result;
   await server.settle?.();
   const responses = await send(

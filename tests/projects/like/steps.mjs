@@ -11,11 +11,15 @@ const NEWCOMER = `0x${'34'.repeat(20)}`;
 /** A fixed price keeps the sender's balance apart from the base fee. */
 const TRANSFER = { from: ALICE, to: OTHER, value: '0xde0b6b3a7640000', gas: '0x15f90', gasPrice: '0x2540be400' };
 
+const UNPRICED = { ...TRANSFER, gasPrice: undefined };
+/** @type {(feeCap: number, tip: number) => object} a first transaction with these fees in gwei */
+const bid = (feeCap, tip) => ({ ...UNPRICED, nonce: '0x0', maxFeePerGas: `0x${(feeCap * 1e9).toString(16)}`, maxPriorityFeePerGas: `0x${(tip * 1e9).toString(16)}` });
+
 /**
  * Returns the values of the words.
- * @param {{index: number, snapshots: unknown[], hash?: string, dump?: string, headTime: number}} memory of one node
+ * @param {{index: number, snapshots: unknown[], hash?: string, dump?: string, filter?: string, headTime: number}} memory of one node
  */
-const values = ({ index, snapshots, hash = WORD, dump = '0x00', headTime }) => ({
+const values = ({ index, snapshots, hash = WORD, dump = '0x00', filter = '0xfff', headTime }) => ({
   ALICE,
   OTHER,
   NEWCOMER,
@@ -33,6 +37,18 @@ const values = ({ index, snapshots, hash = WORD, dump = '0x00', headTime }) => (
   OLDEST: snapshots[0] ?? '0xff',
   HASH: hash,
   DUMP: dump,
+  FILTER: filter,
+  LOGGING: { ...TRANSFER, to: undefined, data: '0x60006000a0' },
+  UNPRICED,
+  BID: bid(10, 2),
+  HIGHER_CAP: bid(10.5, 1),
+  HIGHER_TIP: bid(10, 3),
+  HIGHER_BOTH: bid(20, 4),
+  NO_SENDER: { to: OTHER, value: '0x1' },
+  UNFUNDED: { from: NEWCOMER, to: OTHER, value: '0x1' },
+  // These return the caller, and the gas that is left.
+  CALLER: { data: '0x3360005260206000f3' },
+  GAS_LEFT: { data: '0x5a60005260206000f3' },
 });
 
 /** A time beyond all that earlier steps can reach. */
@@ -85,6 +101,28 @@ export const CHEATS = `
 `
   .trim()
   .split(/\s+/);
+
+const POLL = 'eth_getFilterChanges(FILTER)';
+const LOG = 'eth_sendTransaction(LOGGING)';
+const RANGES = ['{}', '{"fromBlock":"0x1"}', '{"fromBlock":"earliest"}', '{"fromBlock":"latest"}', '{"fromBlock":"0x1","toBlock":"0x1"}'];
+
+/**
+ * Returns sequences for the `eth_` methods. Their steps depend on each other too much to meet by chance.
+ * @param {string} pause the steps that switch automine off
+ */
+export const stories = (pause) =>
+  [
+    ...RANGES.map((range) => `${LOG} ${LOG} eth_newFilter(${range}) ${POLL} ${LOG} ${POLL} ${POLL} eth_uninstallFilter(FILTER) eth_uninstallFilter(FILTER)`),
+    `${LOG} eth_newFilter(${RANGES[1]}) ${LOG} ${POLL} eth_getLogs(${RANGES[1]}) eth_getFilterLogs(FILTER)`,
+    `eth_newBlockFilter() evm_mine() ${LOG} ${POLL} ${POLL}`,
+    `${pause} eth_newPendingTransactionFilter() ${LOG} ${POLL} ${POLL} eth_getTransactionReceipt(HASH)`,
+    POLL,
+    ...['HIGHER_CAP', 'HIGHER_TIP', 'HIGHER_BOTH'].map((name) => `${pause} eth_sendTransaction(BID) eth_sendTransaction(${name}) eth_getTransactionByHash(HASH)`),
+    `${pause} eth_sendTransaction(UNPRICED) eth_getTransactionByHash(HASH)`,
+    ...['TRANSFER', 'LOGGING'].map((name) => `eth_sendTransaction(${name}) eth_getTransactionReceipt(HASH) eth_getTransactionByHash(HASH)`),
+    'eth_estimateGas(NO_SENDER) eth_estimateGas(UNFUNDED)',
+    'eth_call(CALLER,"latest") eth_call(GAS_LEFT,"latest") eth_call(UNFUNDED,"latest")',
+  ].map((story) => story.split(' '));
 
 export const methodOf = (/** @type {string} */ step) => step.split('(')[0];
 

@@ -13,7 +13,7 @@ import { setTimeout } from 'node:timers/promises';
 import { root } from '../../clients/lib/serve.mjs';
 import { OF_RESPONSE, compare, endsSequence, shrink } from './compare.mjs';
 import { PEERS, send, withPair } from './nodes.mjs';
-import { CHEATS, TRANSACTIONS, methodOf, sequenceOf } from './steps.mjs';
+import { CHEATS, TRANSACTIONS, methodOf, sequenceOf, stories } from './steps.mjs';
 
 const SEEDS = process.env.PRALINE_LIKE_SEEDS?.split('..').map(Number);
 const page = (name) => readFileSync(join(root, 'docs', name), 'utf8');
@@ -24,6 +24,9 @@ const KNOWN = [...page('migrating.md').matchAll(/^\| (hardhat|anvil|ganache) \| 
   cell.split('; ').map((input) => ({ name, aspect, steps: [...input.matchAll(/`(.*?)`/g)].map(([, step]) => step) })),
 );
 
+/** anvil's first block has another base fee, which would part the balances. */
+const PAUSES = { hardhat: 'evm_setAutomine(false)', anvil: 'evm_setAutomine(false) hardhat_setNextBlockBaseFeePerGas("0x100000")', ganache: 'miner_stop()' };
+
 const fits = (pattern, step) => pattern === step || pattern === methodOf(step);
 
 /** Returns whether a row's steps are among those of a difference, in order. A response belongs to the last step. */
@@ -32,6 +35,8 @@ function explains(row, { steps, aspect }) {
   const isOfLast = ![...OF_RESPONSE, 'accepted'].includes(aspect) || fits(row.steps.at(-1), steps.at(-1));
   return row.aspect === aspect && found === row.steps.length && isOfLast;
 }
+
+const describeDifference = ({ steps, aspect, peer, praline }) => `${steps.join(' ')}: ${aspect} is ${JSON.stringify(peer)}, in Praline ${JSON.stringify(praline)}`;
 
 /** Returns those of these methods that the real node has. */
 async function methodsOf(name, methods) {
@@ -62,12 +67,20 @@ for (const name of Object.keys(PEERS)) {
         const isUnseen = (difference) => isNew(difference) && !found.some((row) => explains(row, difference));
         for (const difference of differences) {
           if (!isUnseen(difference)) continue;
-          const { steps, aspect, peer, praline } = await shrink(name, difference, isUnseen);
-          found.push({ steps, aspect });
-          reports.push(`seed ${seed}: ${steps.join(' ')}: ${aspect} is ${JSON.stringify(peer)}, in Praline ${JSON.stringify(praline)}`);
+          const least = await shrink(name, difference, isUnseen);
+          found.push(least);
+          reports.push(`seed ${seed}: ${describeDifference(least)}`);
         }
       }
       t.diagnostic(`${compared} steps of ${methods.length} methods`);
+      assert.ok(reports.length === 0, reports.join('\n'));
+    });
+
+    test('filters, replacements, fees, receipts and calls differ only as the manual says', async () => {
+      const reports = [];
+      for (const story of stories(PAUSES[name])) {
+        reports.push(...(await compare(name, story)).differences.filter(isNew).map(describeDifference));
+      }
       assert.ok(reports.length === 0, reports.join('\n'));
     });
 

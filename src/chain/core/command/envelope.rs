@@ -87,12 +87,18 @@ pub enum Extension {
     /// Changes the named chains of the cluster.
     #[doc(hidden)]
     Catalogue(#[serde(with = "crate::wire::json")] Arc<CatalogueChange>),
-    /// Moves a fork to a newer block of its network, and keeps its changes.
+    /// Moves a fork to a newer block of its network, and keeps its changes. Only version 0.4.0 writes it.
     #[doc(hidden)]
     Refresh(Arc<Refresh>),
     /// Changes the settings of the cluster, or what a chain has taken from them.
     #[doc(hidden)]
     Policy(Arc<PolicyChange>),
+    /// From here on, a load keeps the snapshots whose blocks it does not replace.
+    #[doc(hidden)]
+    LoadsKeepSnapshots,
+    /// Does what [`Self::Refresh`] does, and goes on to the number and the time that the fork had reached.
+    #[doc(hidden)]
+    RefreshOnward(Arc<Refresh>),
 }
 
 /// A change that a node sends to the leader.
@@ -202,7 +208,8 @@ impl Envelope {
                 | Extension::Reorg(_)
                 | Extension::Contracts(_)
                 | Extension::Mocks(_)
-                | Extension::Refresh(_),
+                | Extension::Refresh(_)
+                | Extension::RefreshOnward(_),
             ) => true,
             Some(Extension::AccountCheats(cheats)) => cheats.len() > LONG_CHEATS,
             Some(
@@ -210,6 +217,7 @@ impl Envelope {
                 | Extension::PruneTransactions { .. }
                 | Extension::EarlierHashes { .. }
                 | Extension::Notice(_)
+                | Extension::LoadsKeepSnapshots
                 | Extension::KeepOutcomes(_)
                 | Extension::Catalogue(_),
             ) => false,
@@ -231,6 +239,7 @@ impl Chain {
             Extension::AccountCheats(cheats) => self.check_account_cheats(cheats),
             Extension::SeparateSnapshots
             | Extension::DropSnapshots { .. }
+            | Extension::LoadsKeepSnapshots
             | Extension::Traces(_)
             | Extension::SetBlockRules(_)
             | Extension::Prune { .. }
@@ -246,7 +255,9 @@ impl Chain {
             Extension::Mocks(change) => self.check_mocks(change),
             Extension::Catalogue(change) => self.check_catalogue(change),
             Extension::Policy(change) => self.check_policy(change),
-            Extension::Refresh(refresh) => self.try_refresh(refresh).map(drop),
+            Extension::Refresh(refresh) | Extension::RefreshOnward(refresh) => {
+                self.try_refresh(refresh).map(drop)
+            }
         }
     }
 
@@ -294,6 +305,12 @@ impl Chain {
                     .refresh(refresh, envelope.entry.proposed_at_ms, changes)
                     .map_err(ApplyError::Refused)?;
             }
+            Extension::RefreshOnward(refresh) => {
+                chain
+                    .refresh_onward(refresh, envelope.entry.proposed_at_ms, changes)
+                    .map_err(ApplyError::Refused)?;
+            }
+            Extension::LoadsKeepSnapshots => chain.appendix.loads_keep_snapshots = true,
             Extension::SeparateSnapshots => chain.appendix.separate_snapshots = true,
             Extension::DropSnapshots { first, last } => chain.drop_snapshots(*first, *last),
             Extension::SetBlockRules(rules) => chain.appendix.block_rules = *rules,

@@ -113,6 +113,7 @@ impl Command {
             Self::Extension(Extension::SeparateSnapshots | Extension::DropSnapshots { .. }) => {
                 since(3, "drop snapshots")
             }
+            Self::Extension(Extension::LoadsKeepSnapshots) => since(5, "keep snapshots at a load"),
             Self::Extension(Extension::SetBlockRules(_)) => since(3, "change the rules of blocks"),
             Self::Extension(Extension::Prune { .. }) => since(3, "prune the history"),
             Self::Extension(Extension::Mocks(_)) => since(3, "mock calls"),
@@ -126,6 +127,9 @@ impl Command {
             Self::Extension(Extension::Catalogue(_)) => since(4, "run several chains"),
             Self::Extension(Extension::Refresh(_)) => since(4, "move a fork with its changes"),
             Self::Extension(Extension::Policy(_)) => since(5, "change the settings of a chain"),
+            Self::Extension(Extension::RefreshOnward(_)) => {
+                since(5, "keep the height of a fork that moves")
+            }
         }
     }
 
@@ -143,6 +147,7 @@ impl Command {
             Self::Extension(
                 Extension::SeparateSnapshots
                 | Extension::DropSnapshots { .. }
+                | Extension::LoadsKeepSnapshots
                 | Extension::SetBlockRules(_)
                 | Extension::Prune { .. }
                 | Extension::Identity(_)
@@ -155,7 +160,8 @@ impl Command {
                 | Extension::KeepOutcomes(_)
                 | Extension::Catalogue(_)
                 | Extension::Policy(_)
-                | Extension::Refresh(_),
+                | Extension::Refresh(_)
+                | Extension::RefreshOnward(_),
             ) => {
                 return None;
             }

@@ -3,8 +3,8 @@
 //!
 //! A dump consists of steps, which are grouped into parts that fit into log entries. Blocks replace those from the same
 //! number on. They are not executed, and their receipts are not checked. An account of the dump replaces the current
-//! one, but its nonce does not decrease. Other accounts stay. The first block invalidates all snapshots, and
-//! transactions that can never be mined leave the pool.
+//! one, but its nonce does not decrease. Other accounts stay. The first block invalidates all snapshots, unless the
+//! chain keeps those before it. Transactions that can never be mined leave the pool.
 //!
 //! Each part is one entry, and is loaded as a whole or not at all. During the load of several parts, readers see the
 //! progress. After a failure, the dump can be loaded again.
@@ -205,6 +205,16 @@ impl Chain {
         }
     }
 
+    /// Ends the snapshots that do not outlive a load of the blocks from `number` on.
+    fn end_snapshots_from(&mut self, number: u64) {
+        let mut newest_first = self.snapshots.live.values().rev();
+        let kept = newest_first.find(|snapshot| snapshot.head.header.number < number);
+        let version = kept
+            .filter(|_| self.appendix.loads_keep_snapshots)
+            .map_or(0, |snapshot| snapshot.version);
+        self.snapshots.remove_after(version);
+    }
+
     /// Removes the blocks from `number` on. The dump is applied to the newest state, of version `base`, so that stays.
     fn make_room_for(
         &mut self,
@@ -213,7 +223,7 @@ impl Chain {
         history: &dyn History,
         changes: &mut StateChanges,
     ) -> Result<(), ApplyError> {
-        self.snapshots.remove_after(0);
+        self.end_snapshots_from(number);
         let first = self.spec.genesis.number;
         let head = self.head.header.number;
         // The first block is replaced, not removed, because a chain always has one.
@@ -222,6 +232,7 @@ impl Chain {
             return Ok(());
         }
         if history.horizon().hides(stays) {
+            self.snapshots.remove_after(0);
             stays = first;
         }
         self.load_horizon(number);
@@ -255,6 +266,10 @@ impl Chain {
                 kept = kept.max(block.version);
                 break;
             }
+        }
+        // A snapshot names its version, too.
+        if let Some((_, snapshot)) = self.snapshots.live.get_max() {
+            kept = kept.max(snapshot.version);
         }
         let folded = if kept < base {
             history.changed(kept, base)?
@@ -292,7 +307,7 @@ impl Chain {
         if number <= newest.number {
             return;
         }
-        self.snapshots.remove_after(0);
+        self.end_snapshots_from(number);
         let header = Header {
             number,
             state_root: self.state.root(),

@@ -5,7 +5,7 @@
 //! anvil wrote it, still contains the number, time and base fee with which the chain continues.
 //!
 //! An account of the dump replaces the current one. On a fork, the slots that it does not list are the upstream
-//! network's.
+//! network's. A *merge* keeps the current values of those slots instead.
 //!
 //! Blocks that begin before a fork's block cannot be a part of that fork. As in anvil, such a dump brings only its
 //! accounts.
@@ -18,6 +18,7 @@ use super::{
 };
 use crate::{
     Chain,
+    block::BlockRecord,
     command::load::{AccountChange, LoadStep, SLOTS_PER_CHANGE},
     state::State,
 };
@@ -54,17 +55,59 @@ impl Dump {
 
     /// Returns the steps that load the dump into a chain that is no fork.
     pub fn steps(&self) -> Result<Vec<LoadStep>, DumpError> {
-        self.plan(None)
+        self.plan(None, false)
     }
 
     /// Returns the steps that load the dump into this chain.
     pub fn steps_for(&self, chain: &Chain) -> Result<Vec<LoadStep>, DumpError> {
+        self.plan_for(chain, false)
+    }
+
+    /// Returns the steps that merge the dump into this chain. The chain's blocks up to `last_kept` stay.
+    #[doc(hidden)]
+    pub fn merging_steps(
+        &self,
+        chain: &Chain,
+        last_kept: Option<u64>,
+    ) -> Result<Vec<LoadStep>, DumpError> {
+        let mut steps = self.plan_for(chain, true)?;
+        let Some(last_kept) = last_kept else {
+            return Ok(steps);
+        };
+        let mut newest = None;
+        steps.retain(|step| {
+            let LoadStep::Block { record, .. } = step else {
+                return true;
+            };
+            newest = BlockRecord::decode(record)
+                .ok()
+                .filter(|block| block.first_number() <= last_kept);
+            newest.is_none()
+        });
+        // The dump's contracts may have stored the number and the time of a head that is left out.
+        steps.extend(newest.map(|head| LoadStep::Resume {
+            number: head.header.number,
+            timestamp: head.header.timestamp,
+            base_fee: None,
+        }));
+        Ok(steps)
+    }
+
+    /// Returns the numbers and hashes of the blocks with transactions that a load brings to this chain.
+    #[doc(hidden)]
+    pub fn blocks_with_transactions(&self, chain: &Chain) -> Vec<(u64, B256)> {
+        let blocks = self.blocks_for(chain).into_iter();
+        let blocks = blocks.filter(|(_, (_, block))| !block.transactions.is_empty());
+        blocks.map(|(number, (hash, _))| (number, hash)).collect()
+    }
+
+    fn plan_for(&self, chain: &Chain, merges: bool) -> Result<Vec<LoadStep>, DumpError> {
         if self.height_without_blocks(chain).is_some() {
-            let mut plan = StepBuilder::new(Some(chain.state()));
+            let mut plan = StepBuilder::new(Some(chain.state()), merges);
             plan.add_final_state(self);
             return Ok(plan.steps);
         }
-        self.plan(Some(chain).filter(|chain| chain.fork().is_some()))
+        self.plan(Some(chain).filter(|chain| chain.fork().is_some()), merges)
     }
 
     /// Returns the number of the dump's head if this chain is a fork that takes only the dump's accounts.
@@ -83,7 +126,7 @@ impl Dump {
         }
     }
 
-    fn plan(&self, fork: Option<&Chain>) -> Result<Vec<LoadStep>, DumpError> {
+    fn plan(&self, fork: Option<&Chain>, merges: bool) -> Result<Vec<LoadStep>, DumpError> {
         let chain = self.canonical(fork.and_then(Chain::fork).map(|fork| &*fork.base));
         let mined = self.mined();
         let states: HashMap<B256, &HistoricalState> = self
@@ -92,7 +135,7 @@ impl Dump {
             .flatten()
             .map(|(hash, state)| (*hash, state))
             .collect();
-        let mut plan = StepBuilder::new(fork.map(Chain::state));
+        let mut plan = StepBuilder::new(fork.map(Chain::state), merges);
         let mut aliases = Vec::new();
         let head = chain.keys().next_back().copied();
         for (number, block) in &chain {
@@ -172,16 +215,19 @@ struct StepBuilder<'a> {
     zeroed: BTreeMap<Address, Slots>,
     /// The last historical state in the steps.
     before: Option<&'a HistoricalState>,
+    /// Whether an account keeps the slots that the dump lacks.
+    merges: bool,
 }
 
 impl<'a> StepBuilder<'a> {
-    fn new(fork: Option<&'a State>) -> Self {
+    fn new(fork: Option<&'a State>, merges: bool) -> Self {
         Self {
             steps: Vec::new(),
             last_bytes: 0,
             fork,
             zeroed: fork.map(State::zeroed_slots).unwrap_or_default(),
             before: None,
+            merges,
         }
     }
 
@@ -278,16 +324,21 @@ impl<'a> StepBuilder<'a> {
         let is_local = marks.is_some_and(|marks| marks.local_storage.contains(&address));
         let inherited = self.fork.filter(|_| !is_local);
         let mut slots = Slots::new();
-        if let Some(state) = inherited {
-            // The fork's own writes are undone, and those of the states before this one.
+        // Only clearing cuts a storage off from the upstream network.
+        let clears = inherited.is_none() && (!self.merges || self.fork.is_some());
+        if let Some(state) = inherited.filter(|_| !self.merges) {
+            // The fork's own writes are undone.
             slots.extend(state.written_slots(address));
             slots.extend(self.zeroed.get(&address).unwrap_or(&NO_SLOTS));
+        }
+        if !clears {
+            // So are those of the dump's states before this one.
             let before = self.before.map_or(&NO_SLOTS, |state| state.slots(&address));
             slots.extend(before.keys().map(|slot| (*slot, U256::ZERO)));
         }
         slots.append(&mut account.slots.clone());
         let code = Some(account.code.clone());
-        self.set(account, code, inherited.is_none(), slots);
+        self.set(account, code, clears, slots);
     }
 
     /// Sets an account and some of its slots, many of them in several changes.

@@ -2,7 +2,7 @@
 //!
 //! A *change* is a balance, nonce, code or slot that differs from its fact. It stays, and all other values follow the
 //! network. A *conflict* is a change of a value that the network has changed, too. The fork's own blocks, its pool and
-//! its snapshots end.
+//! its snapshots end. Empty blocks take their place as far as the number or the time would otherwise go back.
 //!
 //! *Invariant.* One entry has the new block and all facts that the changes need, so the fork moves whole or not at all.
 
@@ -11,6 +11,7 @@ use crate::{
     archive::StateChanges,
     cheats::{settings::Settings, time::offset},
     facts::{BadFacts, FactKey, Facts},
+    spec::Hardfork,
     state::{AccountInfo, State, StateOverlay, StateRead as _, is_ring},
 };
 use alloy::primitives::{Address, B256, KECCAK256_EMPTY, U256};
@@ -71,6 +72,14 @@ pub struct Refreshed {
     pub transactions: usize,
     /// The conflicts, by account.
     pub conflicts: Vec<Conflict>,
+    /// The contracts that both sides have deployed. Their storage here hides the network's.
+    pub deployed_twice: Vec<Address>,
+    /// The number of empty blocks after the new block.
+    pub added_blocks: u64,
+    /// The hardfork before and after, if it changes.
+    pub hardforks: Option<[Hardfork; 2]>,
+    /// The block gas limit before and after, if it changes.
+    pub gas_limits: Option<[u64; 2]>,
 }
 
 /// An account that was changed here.
@@ -138,7 +147,49 @@ impl Chain {
     #[doc(hidden)]
     pub fn try_refresh(&self, refresh: &Refresh) -> Result<Refreshed, Rejection> {
         self.clone()
-            .refresh(refresh, 0, &mut StateChanges::default())
+            .refresh_onward(refresh, 0, &mut StateChanges::default())
+    }
+
+    /// Moves the fork, takes the network's gas limit unless a cheat has set one, and adds the empty blocks.
+    pub(crate) fn refresh_onward(
+        &mut self,
+        refresh: &Refresh,
+        now_ms: u64,
+        changes: &mut StateChanges,
+    ) -> Result<Refreshed, Rejection> {
+        let old = self.clone();
+        let mut report = self.refresh(refresh, now_ms, changes)?;
+        if let Some(fork) = &old.fork {
+            let hardforks = [fork.base.hardfork, refresh.base.hardfork];
+            let gas_limits = [fork.base.gas_limit, refresh.base.gas_limit];
+            report.hardforks = (hardforks[0] != hardforks[1]).then_some(hardforks);
+            if old.settings.block_gas_limit == gas_limits[0] && gas_limits[0] != gas_limits[1] {
+                self.settings.block_gas_limit = gas_limits[1];
+                report.gas_limits = Some(gas_limits);
+            }
+        }
+        let (reached, increased_to) = (&old.head.header, self.head.increased_to);
+        let seconds = reached.timestamp.saturating_sub(self.head.header.timestamp);
+        let blocks = reached.number.saturating_sub(self.head.header.number);
+        let l1_blocks = old.l1_height().saturating_sub(self.l1_height());
+        report.added_blocks = blocks.max(l1_blocks).max(seconds.min(1));
+        if let Some(interval) = seconds.checked_div(report.added_blocks) {
+            let first_blocks = report.added_blocks - 1;
+            if first_blocks > 0 {
+                self.add_empty_blocks(first_blocks, interval, now_ms, changes)?;
+            }
+            self.add_empty_blocks(1, seconds - first_blocks * interval, now_ms, changes)?;
+        }
+        if let Some(timestamp) = increased_to {
+            self.record_increase(timestamp);
+        }
+        Ok(report)
+    }
+
+    /// Returns the L1 block number of the head, which contracts on Arbitrum read as `block.number`; elsewhere 0.
+    fn l1_height(&self) -> u64 {
+        let family = self.spec.forks.l2().family;
+        family.l1_block(self.head.header.number).unwrap_or_default()
     }
 
     pub(crate) fn refresh(
@@ -164,12 +215,16 @@ impl Chain {
             StateOverlay::new(self.state.clone()),
         );
         for (address, account) in &changed {
-            let conflicts = old.carry(
-                *address,
-                account,
-                network.get(address).copied().flatten(),
-                &mut overlay,
-            )?;
+            let theirs = network.get(address).copied().flatten();
+            let has_code = [account.infos[0], account.infos[1], theirs]
+                .map(|info| info.is_some_and(|info| info.code_hash != KECCAK256_EMPTY));
+            if account.is_replaced
+                && has_code == [false, true, true]
+                && !old.spec.genesis.alloc.contains_key(address)
+            {
+                report.deployed_twice.push(*address);
+            }
+            let conflicts = old.carry(*address, account, theirs, &mut overlay)?;
             report.conflicts.extend(conflicts);
             report.accounts += 1;
             report.slots += account.slots.len();

@@ -85,6 +85,13 @@ impl Pool {
         }
     }
 
+    /// Returns the percentage by which a replacement must raise each fee.
+    #[doc(hidden)]
+    pub fn price_bump_percent(&self) -> u64 {
+        let percent = self.changed_price_bump.or(self.price_bump_percent);
+        percent.unwrap_or(PRICE_BUMP_PERCENT)
+    }
+
     /// Refuses a transaction with which the pool would exceed a leader's limits.
     pub fn check_room(
         &self,
@@ -393,8 +400,7 @@ impl Pool {
         let percent = if new.is_blob() || old.is_blob() {
             BLOB_PRICE_BUMP_PERCENT
         } else {
-            let percent = self.changed_price_bump.or(self.price_bump_percent);
-            u128::from(percent.unwrap_or(PRICE_BUMP_PERCENT))
+            u128::from(self.price_bump_percent())
         };
         let enough =
             |new: u128, old: u128| new > old && new >= old.saturating_add(bump(old, percent));

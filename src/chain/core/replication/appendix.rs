@@ -25,6 +25,9 @@ use std::sync::Arc;
 pub struct Appendix {
     /// Whether each snapshot has an entry of its own in the store, instead of a place in each checkpoint.
     pub separate_snapshots: bool,
+    /// Whether a load keeps the snapshots whose blocks it does not replace.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) loads_keep_snapshots: bool,
     /// Where blocks depart from Ethereum's rules.
     #[serde(skip_serializing_if = "BlockRules::is_default")]
     pub block_rules: BlockRules,

@@ -308,15 +308,12 @@ impl State {
         }
     }
 
-    /// Collects the key of an unknown fact and returns the guess, or fails if keys are not collected.
+    /// Collects the key of an unknown fact and returns the guess, or fails if no further keys are collected.
     pub(super) fn unknown<T>(&self, key: FactKey, guess: T) -> Result<T, StateError> {
         let known = self.known.as_ref();
         match known.and_then(|known| known.missing.as_ref()) {
-            Some(missing) => {
-                missing.add(key);
-                Ok(guess)
-            }
-            None => Err(StateError::Missing(MissingValue::Fact(key))),
+            Some(missing) if missing.add(key) => Ok(guess),
+            _ => Err(StateError::Missing(MissingValue::Fact(key))),
         }
     }
 

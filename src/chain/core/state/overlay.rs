@@ -5,17 +5,16 @@
 //! therefore needs no hashing.
 
 use super::{
-    AccountInfo, OWN_STORAGE, State, StateDiff, StateError, StateRead,
+    AccountInfo, MissingValue, OWN_STORAGE, State, StateDiff, StateError, StateRead,
     leaf::{hashed_address, hashed_slot},
 };
-use crate::facts::FactKey;
+use crate::facts::{FactKey, Guesses};
 use alloy::primitives::{
     Address, B256, Bytes, KECCAK256_EMPTY, U256, keccak256,
     map::{AddressMap, HashMap, hash_map::Entry},
 };
 use praline_types::failpoint::{self, Failpoint};
 use revm::bytecode::Bytecode;
-use std::collections::BTreeSet;
 
 /// The memory of a touched account or slot, bytes.
 const TOUCHED_BYTES: usize = 200;
@@ -30,7 +29,7 @@ pub struct StateOverlay {
     /// How unknown facts are read.
     unknown: Unknown,
     /// The unknown keys; see [`Unknown`].
-    missing: BTreeSet<FactKey>,
+    missing: Guesses,
 }
 
 /// The treatment of unknown facts in an overlay.
@@ -92,7 +91,7 @@ impl StateOverlay {
             slots: HashMap::default(),
             codes: Vec::new(),
             unknown: Unknown::default(),
-            missing: BTreeSet::new(),
+            missing: Guesses::default(),
         }
     }
 
@@ -109,7 +108,7 @@ impl StateOverlay {
 
     /// Takes the keys of the unknown facts that were asked for.
     pub(crate) fn take_missing(&mut self) -> Vec<FactKey> {
-        let missing = std::mem::take(&mut self.missing);
+        let missing = self.missing.take();
         if failpoint::is_enabled(Failpoint::GuessProposed) {
             return Vec::new();
         }
@@ -117,7 +116,7 @@ impl StateOverlay {
         for key in missing.iter().filter(|_| self.state.is_collecting()) {
             let _ = self.state.unknown(*key, ());
         }
-        missing.into_iter().collect()
+        missing
     }
 
     /// Handles a read of an unknown fact.
@@ -126,7 +125,9 @@ impl StateOverlay {
             (Unknown::AsState, _) => return self.state.unknown(key, guess),
             (Unknown::Overwritten, FactKey::Slot(..)) => {}
             _ => {
-                self.missing.insert(key);
+                if !self.missing.add(key) {
+                    return Err(StateError::Missing(MissingValue::Fact(key)));
+                }
             }
         }
         Ok(guess)
@@ -303,7 +304,7 @@ impl StateOverlay {
     fn write_account(&mut self, address: Address, info: Option<AccountInfo>) {
         let Some(touched) = self.touch_account(address) else {
             // Executions and cheats read the values that they change.
-            self.missing.insert(FactKey::Account(address));
+            self.missing.add(FactKey::Account(address));
             return;
         };
         if touched.now != info {

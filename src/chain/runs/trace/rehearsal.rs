@@ -13,7 +13,7 @@ mod tests;
 pub use frames::Call;
 
 use super::{
-    TraceError, TracedBlock,
+    TraceError, TraceLimits, TracedBlock,
     failure::describe_revert,
     mined::with_block,
     replay::{self, Replay},
@@ -116,6 +116,25 @@ pub fn rehearse(
         return Ok(Vec::new());
     }
     with_block(view, block, |traced| changes_of(traced, comparison))
+}
+
+/// Returns whether a failed transaction gets past its failure under `fork`: it succeeds, or reaches a value that a fork
+/// of a network has not fetched.
+#[doc(hidden)]
+pub fn gets_further_under(
+    block: &TracedBlock<'_>,
+    index: usize,
+    fork: Hardfork,
+    limits: TraceLimits<'_>,
+) -> Result<bool, TraceError> {
+    let (transaction, mut replay) = (block.transaction(index)?, Replay::new(block)?);
+    replay.advance(block, index, limits)?;
+    let (rules, gas) = (
+        Rules::new(block, fork, fork),
+        transaction.envelope.gas_limit(),
+    );
+    let run = or_lacking(Run::new(&mut replay, transaction, &rules, gas))?;
+    Ok(run.ok().is_none_or(|run| run.is_success()))
 }
 
 fn changes_of(

@@ -2,7 +2,7 @@
 
 use praline_solidity::FoundryConfig;
 use praline_upstream::UpstreamUrl;
-use std::{collections::BTreeMap, env};
+use std::{collections::BTreeMap, env, path::Path};
 
 /// Why a name has no URL. The messages omit what the user typed, which may be a key.
 #[derive(Debug, thiserror::Error)]
@@ -14,29 +14,58 @@ pub(in crate::cli) enum EndpointError {
     Unknown(Vec<String>),
     #[error("`{name}` in foundry.toml needs the variable {variable}; set it, or add it to `.env`")]
     Variable { name: String, variable: String },
+    #[error("{0}")]
+    Unreadable(String),
 }
 
 /// Returns the config of the project around the working directory, and the user's own.
-fn configs() -> Vec<FoundryConfig> {
+fn configs() -> Result<Vec<FoundryConfig>, EndpointError> {
     let dir = env::current_dir().unwrap_or_default();
-    let project = dir.ancestors().find_map(FoundryConfig::read);
-    let global = env::home_dir().and_then(|home| FoundryConfig::read(&home.join(".foundry")));
-    project.into_iter().chain(global).collect()
+    let project = match env::var_os("FOUNDRY_CONFIG") {
+        Some(path) => FoundryConfig::read_file(Path::new(&path), &dir),
+        None => dir.ancestors().find_map(FoundryConfig::read),
+    };
+    let home = env::home_dir().map(|home| home.join(".foundry"));
+    // Its variables are in the `.env` of the working directory, or else in that beside it.
+    let global = home.iter().flat_map(|home| {
+        [&dir, home].map(|dir| FoundryConfig::read_file(&home.join("foundry.toml"), dir))
+    });
+    let configs: Vec<_> = project.into_iter().chain(global.flatten()).collect();
+    match configs.iter().find_map(FoundryConfig::problem) {
+        Some(problem) => Err(EndpointError::Unreadable(problem.to_owned())),
+        None => Ok(configs),
+    }
+}
+
+/// Adds the scheme that Foundry assumes for a port of this machine.
+fn with_scheme(url: &str) -> String {
+    let is_bare = ["localhost:", "127.0.0.1:"]
+        .iter()
+        .any(|host| url.starts_with(host));
+    [if is_bare { "http://" } else { "" }, url].concat()
 }
 
 fn with_values(name: &str, url: &str, configs: &[FoundryConfig]) -> Result<String, EndpointError> {
     let value = |variable: &str| configs.iter().find_map(|config| config.variable(variable));
-    with_variables(url, value).map_err(|variable| EndpointError::Variable {
-        name: name.to_owned(),
-        variable: variable.to_owned(),
-    })
+    // An empty variable is as good as none if it is the whole URL.
+    let value =
+        |variable: &str| value(variable).filter(|text| !text.is_empty() || url.contains("://"));
+    with_variables(url, value)
+        .map(|url| with_scheme(&url))
+        .map_err(|variable| EndpointError::Variable {
+            name: name.to_owned(),
+            variable: variable.to_owned(),
+        })
 }
 
+/// The URLs of a network, or why it has none.
+type Urls = Result<Vec<String>, EndpointError>;
+
 /// Returns the URLs of all networks.
-pub(in crate::cli) fn all() -> BTreeMap<String, Result<Vec<String>, EndpointError>> {
-    let configs = configs();
+pub(in crate::cli) fn all() -> Result<BTreeMap<String, Urls>, EndpointError> {
+    let configs = configs()?;
     let named = configs.iter().rev().flat_map(FoundryConfig::endpoints);
-    named
+    Ok(named
         .map(|(name, urls)| {
             (
                 name.to_owned(),
@@ -45,15 +74,16 @@ pub(in crate::cli) fn all() -> BTreeMap<String, Result<Vec<String>, EndpointErro
                     .collect(),
             )
         })
-        .collect()
+        .collect())
 }
 
 /// Returns the text of `--fork-url` with URLs in place of names. It has commas between its parts.
 pub(super) fn resolve(text: &str) -> Result<String, EndpointError> {
+    let text = with_scheme(text);
     if text.split(',').all(|part| part.contains("://")) {
-        return Ok(text.to_owned());
+        return Ok(text);
     }
-    let configs = configs();
+    let configs = configs()?;
     let mut urls = Vec::new();
     for part in text.split(',') {
         let (name, block) = UpstreamUrl::split_block(part);

@@ -8,7 +8,7 @@
 use super::{FilterKind, shared::Polls};
 use crate::{
     context::delivered::Delivered,
-    protocol::{block_size::block_bytes, limits::Group},
+    protocol::{block_size::block_bytes, format::Json, limits::Group},
 };
 use alloy::primitives::B256;
 use praline_chain::block::BlockRecord;
@@ -65,6 +65,8 @@ pub(super) struct Filter {
     pub(super) group: Group,
     /// The position from which on this filter needs the events.
     pub(super) next: u64,
+    /// The logs of earlier blocks that the first poll returns, and their memory.
+    pub(super) earlier: Option<(Json, Reservation)>,
     pub(super) polls: Polls,
     pub(super) delivered: Arc<Delivered>,
     /// The time of the last request.
@@ -196,6 +198,17 @@ impl ChainFilters {
             filter.next = end;
             (events, Arc::clone(&filter.delivered))
         })
+    }
+
+    /// Moves a filter past its first unread blocks, as far as their numbers are at most `last`.
+    pub(super) fn skip_blocks(&mut self, id: &str, last: u64) {
+        let later = self.unread(id).find(|stored| match stored.event {
+            Event::Block(number, ..) => number > last,
+            Event::Transaction(_) => false,
+            Event::Removed(_) | Event::RemovedPruned => true,
+        });
+        let next = later.map_or(self.end, |stored| stored.position);
+        self.update(id, |filter| filter.next = next);
     }
 
     /// Changes a filter, but not its kind.

@@ -259,3 +259,57 @@ fn the_searches_of_a_filter_share_its_criteria() {
     let filter = || filters.criteria(&id).unwrap().filter;
     assert!(Arc::ptr_eq(&filter(), &filter()));
 }
+
+#[test]
+fn an_idle_filter_stays_until_its_group_needs_the_room() {
+    let day = Duration::from_hours(24);
+    for (filter_idle, makes_room) in [(Limits::default().filter_idle, true), (2 * day, false)] {
+        let (filters, _events) = filters(
+            4,
+            &Limits {
+                filters: 8,
+                filter_idle,
+                ..Limits::default()
+            },
+        );
+        let create = |group| filters.create(FilterKind::Blocks, group).unwrap();
+        let (local, remote) = (create(Group::Local), create(Group::Remote));
+        filters.expire(day);
+        assert!(filters.has(&local) && filters.has(&remote));
+        create(Group::Remote);
+        create(Group::Remote);
+        filters.expire(STALE / 2);
+        assert!(filters.has(&remote));
+        filters.expire(day);
+        assert_eq!(
+            [filters.has(&local), filters.has(&remote)],
+            [true, !makes_room]
+        );
+    }
+}
+
+#[test]
+fn a_block_between_a_new_filter_and_its_search_is_delivered_once() {
+    let (filters, events) = filters(4, &Limits::default());
+    let id = filters
+        .create(FilterKind::Logs(FilterCriteria::default()), Group::Local)
+        .unwrap();
+    for number in [1, 2] {
+        events
+            .send(ChainEvent::Block(Arc::new(block_with_logs(
+                number,
+                &[Address::ZERO],
+            ))))
+            .unwrap();
+    }
+    let found = Json::raw(r#"[{"blockNumber":"0x1"}]"#);
+    filters.begin_with(&id, found, 0..=1, Group::Local).unwrap();
+    let logs = changes(&filters, &id);
+    assert_eq!(
+        logs.iter()
+            .map(|log| &log["blockNumber"])
+            .collect::<Vec<_>>(),
+        ["0x1", "0x2"]
+    );
+    assert!(changes(&filters, &id).is_empty());
+}

@@ -22,7 +22,11 @@ use alloy::{
 use praline_chain::{
     block::BlockRecord,
     cancel::NEVER_CANCELLED,
-    evm::trace::{TraceLimits, TracedCall, console::transaction_lines, failed_run},
+    evm::trace::{
+        TraceLimits, TracedCall, console::transaction_lines, failed_run,
+        rehearsal::gets_further_under,
+    },
+    spec::Hardfork,
     state::StateRead,
     transaction::SignedTransaction,
     view::View,
@@ -244,6 +248,7 @@ fn describe(
         }
         failures += 1;
         report.reason = reason_in(&view, block, index, limits).ok().flatten();
+        warn_of_new_prices(&view, block, index, limits);
         if has_details && may_know {
             let frame = with_block(&view, block, |block| {
                 Ok(failed_run::of_transaction(block, index, limits)?)
@@ -266,6 +271,24 @@ fn describe(
         &mut reports,
     );
     reports
+}
+
+/// Warns if a transaction has failed under Amsterdam's gas prices, and would not have under the earlier ones.
+fn warn_of_new_prices(view: &View, block: &BlockRecord, index: usize, limits: TraceLimits<'_>) {
+    const EARLIER: Hardfork = Hardfork::Osaka;
+    let gets_further = || {
+        with_block(view, block, |traced| {
+            Ok(gets_further_under(traced, index, EARLIER, limits)?)
+        })
+    };
+    if view.chain().spec().rules(&block.header).has_state_gas() && gets_further().unwrap_or(false) {
+        tracing::warn!(
+            "transaction {} ran out of gas because of amsterdam's higher prices; give it more gas, or start with \
+             `--hardfork {}` for the earlier prices",
+            block.transactions[index].hash(),
+            EARLIER.name()
+        );
+    }
 }
 
 /// Returns the lines that explain a failed call in the narrator's report of its request. Without such a report, it

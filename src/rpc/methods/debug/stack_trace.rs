@@ -7,6 +7,7 @@ use crate::{
         failures::{of_call, of_transaction},
     },
     methods::{
+        eth::persona_gas::complete_call,
         forked::with_facts,
         table::{Method, methods},
     },
@@ -57,12 +58,15 @@ async fn stack_trace(call: Call, run: HashOrCall, block: Option<BlockId>) -> Rpc
             .await?
         }
         HashOrCall::Call(request) => {
-            let traced = &Arc::new(TracedCall {
+            let traced = &TracedCall {
                 request: request.0,
                 ..TracedCall::default()
-            });
+            };
             let id = block.unwrap_or_default();
-            let explain = |call| async move { of_call(&call, Arc::clone(traced), id).await };
+            let explain = |call| async move {
+                let traced = complete_call(&call, traced.clone(), id).await?;
+                of_call(&call, Arc::new(traced), id).await
+            };
             with_facts(&call, None, explain).await?
         }
     };

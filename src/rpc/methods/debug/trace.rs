@@ -6,13 +6,16 @@
 use crate::{
     context::{
         call::{Call, RpcResult, is_pending},
-        execution::with_context,
+        execution::{self, with_context},
         traces::{
             Tolerance, find_block, find_transaction, has_state_before, on_state, run_traced,
             with_block, with_calls,
         },
     },
-    methods::table::{Method, methods},
+    methods::{
+        eth::persona_gas::complete_call,
+        table::{Method, methods},
+    },
     protocol::{
         error::RpcError,
         format::Json,
@@ -240,19 +243,25 @@ async fn trace_call(
 ) -> RpcResult {
     let (id, mut config) = (block.unwrap_or_default(), config.unwrap_or_default());
     config.trace = config.trace.in_form(call.node.persona().struct_logs);
-    if is_pending(id) {
+    if is_pending(id) && config.tx_index.is_some() {
         return Err(RpcError::server(
-            "tracing on top of pending is not supported",
+            "`txIndex` needs a mined block, not `pending`",
         ));
     }
+    let asked = TracedCall {
+        request,
+        state: config.state.take(),
+        block: config.block.take(),
+    };
+    let asked = complete_call(&call, asked, id).await?;
     let timeout = timeout(&config.trace)?;
     let traced = run_traced(&call, timeout, move |view, limits, server| {
-        let asked = TracedCall {
-            request,
-            state: config.state,
-            block: config.block,
-        };
         let tracer = &config.trace.tracer;
+        if is_pending(id) {
+            return execution::at(view, id, server.call_gas, |context| {
+                Ok(trace::trace_call(context, &asked, None, tracer, limits)?)
+            });
+        }
         find_block(view, id)?;
         let at = view.block_and_state(id)?;
         let header = &at.block.header;

@@ -22,7 +22,7 @@ use praline_chain::{
     dump::{self, Dump, DumpError},
     history::blocks,
 };
-use praline_replica::load::{LoadError, load_dump};
+use praline_replica::load::{LoadError, load_dump, merge_dump};
 use std::{
     io::{self, Read as _},
     sync::Arc,
@@ -135,7 +135,11 @@ async fn load_state(call: Call, bytes: Bytes) -> RpcResult {
     };
     let dump = call.run(work).await?;
     let had_snapshots = has_snapshots(&call.backend.local());
-    load_dump(&*call.backend, &dump).await?;
+    if call.node.persona().merges_dumps {
+        merge_dump(&*call.backend, &dump).await?;
+    } else {
+        load_dump(&*call.backend, &dump).await?;
+    }
     let chain = call.backend.local();
     if had_snapshots && !has_snapshots(&chain) {
         tracing::warn!(

@@ -22,6 +22,13 @@ pub(super) async fn refresh(call: &Call, target: ForkTarget, is_dry: bool) -> Rp
         ));
     }
     let report = call.backend.refresh(target.block, is_dry).await?;
+    if let Some([from, to]) = report.hardforks.filter(|_| !is_dry) {
+        tracing::warn!(
+            "the fork's rules have changed from {} to {}",
+            from.name(),
+            to.name()
+        );
+    }
     let report = json!({
         "dryRun": is_dry,
         "fromBlock": report.from_block,
@@ -30,6 +37,10 @@ pub(super) async fn refresh(call: &Call, target: ForkTarget, is_dry: bool) -> Rp
         "keptSlots": report.slots,
         "droppedBlocks": report.blocks,
         "droppedTransactions": report.transactions,
+        "addedBlocks": report.added_blocks,
+        "hardfork": report.hardforks.map(|[from, to]| json!({"from": from.name(), "to": to.name()})),
+        "gasLimit": report.gas_limits.map(|[from, to]| json!({"from": from, "to": to})),
+        "deployedOnBothSides": report.deployed_twice,
         "conflicts": report.conflicts.iter().map(conflict_json).collect::<Vec<_>>(),
     });
     Ok(Json::raw(report.to_string()))

@@ -1,4 +1,4 @@
-//! `anvil_reorg`, `anvil_rollback` and `anvil_reset`: revert the chain on all nodes.
+//! `anvil_reorg`, `anvil_rollback`, `debug_setHead` and `anvil_reset`: revert the chain on all nodes.
 
 use crate::{
     context::{
@@ -24,6 +24,7 @@ use std::sync::Arc;
 pub(super) const METHODS: &[Method] = methods![
     cheat object "anvil_reorg" => reorg;
     cheat "anvil_rollback" => rollback;
+    cheat "debug_setHead" => set_head;
     cheat secret "anvil_reset" | "hardhat_reset" => reset;
     admin secret "anvil_setRpcUrl" => set_rpc_url;
 ];
@@ -107,6 +108,19 @@ async fn reorg(call: Call, branch: Branch, transactions: Option<Pairs>) -> RpcRe
 async fn rollback(call: Call, depth: Option<Number<u64>>) -> RpcResult {
     let depth = depth.map_or(1, |depth| depth.0);
     call.done(Cheat::Rollback { depth }).await
+}
+
+/// Removes the blocks after `number`.
+async fn set_head(call: Call, Number(number): Number<u64>) -> RpcResult {
+    let head = call.chain().await?.head().header.number;
+    let depth = head.checked_sub(number).ok_or_else(|| {
+        RpcError::invalid_argument(
+            0,
+            format!("block {number} is after the newest block {head}"),
+        )
+    })?;
+    call.cheat(Cheat::Rollback { depth }).await?;
+    Ok(Json::null())
 }
 
 /// The options of `anvil_reset`.

@@ -172,7 +172,7 @@ async fn receipts(call: Call, block: BlockId) -> RpcResult {
         let chain = context.backend.local();
         Ok(format::receipts(
             record,
-            format::Pricing::of(chain.spec(), record),
+            format::Pricing::of(chain.spec(), record).like(context.node.persona()),
         ))
     })
     .await

@@ -96,12 +96,13 @@ async fn eth_call(
     CallBlock(block): CallBlock,
 ) -> RpcResult {
     persona_gas::check_call(&call, &request).await?;
-    let asked = Arc::new(TracedCall {
+    let asked = TracedCall {
         request,
         state,
         block,
-    });
+    };
     let id = id.unwrap_or_default();
+    let asked = Arc::new(persona_gas::complete_call(&call, asked, id).await?);
     match run_call(&call, Arc::clone(&asked), id).await {
         Err(error) => Err(report_call(&call, asked, id, error).await),
         Ok(output) => {
@@ -142,12 +143,13 @@ async fn run_call(call: &Call, asked: Arc<TracedCall>, id: BlockId) -> RpcResult
 /// and base fee, and pooled transactions.
 async fn estimate_gas(
     call: Call,
-    CallRequest(request): CallRequest,
+    CallRequest(mut request): CallRequest,
     id: Option<BlockId>,
     state: Option<StateOverride>,
     CallBlock(block): CallBlock,
 ) -> RpcResult {
     persona_gas::check_call(&call, &request).await?;
+    persona_gas::default_sender(&call, &mut request);
     let id = id.unwrap_or(BlockId::pending());
     let block = match block {
         None if id.is_pending() => call.backend.local().lowered_fee_for(&request),

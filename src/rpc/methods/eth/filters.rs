@@ -8,18 +8,17 @@ use crate::{
         logs::{Search, Step},
     },
     methods::{
-        forked::{
-            joined,
-            logs::{Earlier, earlier},
-        },
+        forked::logs::{Earlier, earlier},
         table::{Method, methods},
     },
     protocol::{
-        format::Json,
+        error::RpcError,
+        format::{Json, joined},
         jsonrpc::Request,
-        params::{Anything, FilterCriteria},
+        params::{Anything, FilterCriteria, FilterRange},
     },
 };
+use alloy::eips::BlockNumberOrTag;
 use praline_chain::view::View;
 use praline_replica::peers::Peers;
 use std::sync::Arc;
@@ -93,7 +92,51 @@ async fn new_filter(call: Call, criteria: Option<FilterCriteria>) -> RpcResult {
     criteria
         .filter
         .check(call.node.limits.log_alternatives(call.group()))?;
-    create(&call, FilterKind::Logs(criteria)).await
+    let FilterRange::Blocks {
+        from: Some(from),
+        to,
+    } = criteria.range
+    else {
+        return create(&call, FilterKind::Logs(criteria)).await;
+    };
+    if !call.node.persona().filters_look_back {
+        return create(&call, FilterKind::Logs(criteria)).await;
+    }
+    // The filter comes before the search, so that no block falls between them. Only this node has the found logs.
+    call.chain().await?;
+    let id = call
+        .filters
+        .create(FilterKind::Logs(criteria.clone()), call.group())?;
+    if let Err(error) = look_back(&call.pinned(), &id, criteria, (from, to)).await {
+        call.filters.remove(&id);
+        return Err(error);
+    }
+    Ok(Json::text(&id))
+}
+
+/// Gives a new filter the logs of the blocks in its range that are mined already.
+async fn look_back(
+    call: &Call,
+    id: &str,
+    criteria: FilterCriteria,
+    (from, to): (BlockNumberOrTag, Option<BlockNumberOrTag>),
+) -> Result<(), RpcError> {
+    let view = call.view().await?;
+    let head = view.chain().head().header.number;
+    let (first, last) = (
+        view.number_of(from),
+        to.map_or(head, |to| view.number_of(to).min(head)),
+    );
+    if first > last {
+        return Ok(());
+    }
+    let range = FilterRange::Blocks {
+        from: Some(from),
+        to: Some(last.into()),
+    };
+    let logs = find(call.clone(), FilterCriteria { range, ..criteria }).await?;
+    call.filters
+        .begin_with(id, logs, first..=last, call.group())
 }
 
 async fn new_block_filter(call: Call) -> RpcResult {

@@ -11,12 +11,16 @@ use crate::{
 use alloy::{
     consensus::Transaction as _,
     eips::{BlockId, eip7825::MAX_TX_GAS_LIMIT_OSAKA},
+    primitives::U256,
     rpc::types::{TransactionRequest, state::StateOverride},
 };
 use praline_chain::{
     Rejection,
     command::Write,
-    evm::call::{CallContext, CallError, Precision, estimate_gas_to},
+    evm::{
+        call::{CallContext, CallError, Precision, estimate_gas_to},
+        trace::TracedCall,
+    },
     view::View,
 };
 use std::sync::Arc;
@@ -49,17 +53,66 @@ pub(super) async fn check_call(call: &Call, request: &TransactionRequest) -> Res
     }
 }
 
-/// Rejects the estimate of a value that the sender lacks, as geth does. With a price, the estimate itself does that.
+/// Gives a request without `from` the persona's default sender, if it has one.
+pub(super) fn default_sender(call: &Call, request: &mut TransactionRequest) {
+    if request.from.is_none() && call.node.persona().sponsors_calls {
+        request.from = call.backend.local().accounts().first().copied();
+    }
+}
+
+/// Completes a call as the persona does: with its default sender and gas, and with the ether that the sender lacks.
+pub(crate) async fn complete_call(
+    call: &Call,
+    mut asked: TracedCall,
+    id: BlockId,
+) -> Result<TracedCall, RpcError> {
+    let (request, call_gas) = (
+        &mut asked.request,
+        call.node.limits.call_gas.of(call.group()),
+    );
+    default_sender(call, request);
+    if request.gas.is_none() && !call_gas.is_fixed {
+        request.gas = exceeded_cap(call, Some(call_gas.least))
+            .await?
+            .map(|(_, cap)| cap);
+    }
+    let (value, price) = (
+        request.value.unwrap_or_default(),
+        request.fee_cap().unwrap_or_default(),
+    );
+    if !call.node.persona().sponsors_calls || (value.is_zero() && price == 0) {
+        return Ok(asked);
+    }
+    let (sender, gas) = (request.from.unwrap_or_default(), request.gas);
+    let read = move |context: &CallContext<'_>| {
+        let account = context.state.account(sender)?.unwrap_or_default();
+        Ok((account.balance, gas.unwrap_or(context.gas_cap)))
+    };
+    let (balance, gas) = call
+        .run_on_view(move |view| at(view, id, call_gas, read))
+        .await?;
+    let cost = value.saturating_add(U256::from(gas) * U256::from(price));
+    if balance < cost {
+        let overrides = asked.state.get_or_insert_default();
+        overrides
+            .entry(sender)
+            .or_default()
+            .balance
+            .get_or_insert(cost);
+    }
+    Ok(asked)
+}
+
+/// Rejects the estimate of a value that a named sender lacks, as geth does. With a price, the estimate itself does that.
 pub(super) fn check_value(
     context: &CallContext<'_>,
     request: &TransactionRequest,
     overrides: Option<&StateOverride>,
 ) -> Result<(), RpcError> {
     let value = request.value.filter(|value| !value.is_zero());
-    let (Some(want), None) = (value, request.fee_cap()) else {
+    let (Some(address), Some(want), None) = (request.from, value, request.fee_cap()) else {
         return Ok(());
     };
-    let address = request.from.unwrap_or_default();
     let have = match overrides.and_then(|overrides| overrides.get(&address)?.balance) {
         Some(balance) => balance,
         None => context.state.account(address)?.unwrap_or_default().balance,
@@ -93,7 +146,10 @@ async fn estimate(call: &Call, request: &TransactionRequest) -> Result<Option<u6
         return Ok(None);
     }
     let chain = call.chain().await?;
-    if chain.spec().dev.default_transaction_gas.is_some() {
+    let default_gas = chain.spec().dev.default_transaction_gas;
+    if let Some(gas) = default_gas
+        && !is_outdated(call, gas).await?
+    {
         return Ok(None);
     }
     let request = Arc::new(TransactionRequest {
@@ -115,6 +171,14 @@ async fn estimate(call: &Call, request: &TransactionRequest) -> Result<Option<u6
     };
     match with_facts(call, hint, run).await {
         Err(error) if error.is_outage() => Err(error),
-        estimated => Ok(estimated.ok()),
+        estimated => Ok(estimated.ok().max(default_gas)),
     }
+}
+
+/// Returns whether `gas` is the persona's default, and the rules have the higher prices of new state (EIP-8037).
+async fn is_outdated(call: &Call, gas: u64) -> Result<bool, RpcError> {
+    let mut defaults = call.node.persona().defaults.iter();
+    let is_default = defaults
+        .any(|(key, text)| *key == "chain.default_transaction_gas" && text.parse() == Ok(gas));
+    Ok(is_default && next_rules(call).await?.has_state_gas())
 }

@@ -1,6 +1,6 @@
 //! Signs messages, typed data and transactions with the node's keys.
 
-use super::{persona_gas::check_value, transactions::with_blob_proofs};
+use super::{persona_fees::fill_fee_cap, persona_gas::check_value, transactions::with_blob_proofs};
 use crate::{
     context::{
         call::{Call, RpcResult},
@@ -11,6 +11,7 @@ use crate::{
         error::RpcError,
         format::{self, Json},
         jsonrpc,
+        like::Persona,
         limits::CallGas,
         params::{Anything, Argument, Input, Message, TypedDataHash},
         response::too_large,
@@ -25,7 +26,7 @@ use alloy::{
 use praline_chain::{
     Chain,
     accounts::DevAccount,
-    evm::call::{Precision, estimate_gas_to},
+    evm::call::estimate_gas_to,
     transaction::fill::{Defaults, fill},
     view::View,
 };
@@ -125,17 +126,15 @@ async fn complete(
     let persona = call.node.persona();
     // A signed transaction may be meant for a later time.
     let checks_value = !persona.estimates_unfunded && call.method == "eth_fillTransaction";
-    call.run_on_view(move |view| {
-        complete_at(view, request, call_gas, persona.estimates, checks_value)
-    })
-    .await
+    call.run_on_view(move |view| complete_at(view, request, call_gas, persona, checks_value))
+        .await
 }
 
 fn complete_at(
     view: &View,
     mut request: TransactionRequest,
     call_gas: CallGas,
-    precision: Precision,
+    persona: &Persona,
     checks_value: bool,
 ) -> Result<(Arc<Chain>, Address, TypedTransaction), RpcError> {
     let chain = view.chain();
@@ -150,13 +149,14 @@ fn complete_at(
             if checks_value {
                 check_value(context, &request, None)?;
             }
-            Ok(estimate_gas_to(precision, context, &request, None, None, false).result?)
+            Ok(estimate_gas_to(persona.estimates, context, &request, None, None, false).result?)
         })?,
     };
     let fork = view.next_rules().fork;
     if let Some(price) = chain.default_gas_price(&request, fork) {
         request.gas_price = Some(price);
     }
+    fill_fee_cap(chain, persona, &mut request);
     let defaults = Defaults {
         chain_id: chain.settings().chain_id,
         nonce,

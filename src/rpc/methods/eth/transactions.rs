@@ -2,7 +2,7 @@
 
 use super::{
     deposits::{self, Sent},
-    persona_gas, txpool, waiting,
+    persona_fees, persona_gas, txpool, waiting,
 };
 use crate::{
     context::{
@@ -246,10 +246,10 @@ fn is_repeated(call: &Call, hash: B256) -> bool {
 /// Writes a transaction. If its gas estimate fails, anvil sends it anyway, with the block gas limit.
 async fn write_transaction(call: &Call, write: Write) -> Result<Outcome, RpcError> {
     if !call.node.persona().sends_failing {
-        return call.send(write).await;
+        return persona_fees::send(call, write).await;
     }
     let mut again = write.clone();
-    match (call.send(write).await, &mut again) {
+    match (persona_fees::send(call, write).await, &mut again) {
         (Err(error), Write::Unsigned(request) | Write::Permitted { request, .. })
             if request.gas.is_none() && error.failure_data().is_some() =>
         {
@@ -257,7 +257,7 @@ async fn write_transaction(call: &Call, write: Write) -> Result<Outcome, RpcErro
             let caps = chain.spec().gas_caps(&next_rules(call).await?);
             let whole_block = chain.usable_gas_limit(chain.settings().block_gas_limit);
             request.gas = Some(whole_block.min(caps.transaction));
-            call.send(again).await
+            persona_fees::send(call, again).await
         }
         (written, _) => written,
     }
@@ -380,7 +380,7 @@ async fn find_receipt(call: &Call, hash: B256) -> Result<Option<Json>, RpcError>
     let Some((block, index)) = view.transaction(hash)? else {
         return Ok(None);
     };
-    let pricing = format::Pricing::of(view.chain().spec(), &block);
+    let pricing = format::Pricing::of(view.chain().spec(), &block).like(call.node.persona());
     let record = block.receipts.get(index);
     let limit = call.node.limits.response_bytes;
     if record.is_some_and(|record| format::receipts_bytes(std::slice::from_ref(record)) > limit) {

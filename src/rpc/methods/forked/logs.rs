@@ -5,12 +5,12 @@
 //!
 //! *Invariant.* Either all logs are found, or the call fails.
 
-use super::network::{fork_of, hex, is_before, joined};
+use super::network::{fork_of, hex, is_before};
 use crate::{
     context::call::Call,
     protocol::{
         error::RpcError,
-        format::Json,
+        format::{Json, joined},
         params::{FilterCriteria, FilterRange, LogFilter},
         response::{count_unfinished, too_large},
     },

@@ -2,10 +2,14 @@
 
 use crate::{
     context::call::Call,
-    protocol::{error::RpcError, format::Json, limits::Limit, params::Params},
+    protocol::{error::RpcError, format::Json, params::Params},
 };
 use alloy::primitives::U64;
-use praline_chain::{ForkPoint, facts::MissingFacts, view::View};
+use praline_chain::{
+    ForkPoint,
+    facts::{MissingFacts, Speculation},
+    view::View,
+};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -16,10 +20,11 @@ const REPEATS_MAX: usize = 8;
 /// reads the same state, used for prefetching.
 pub(crate) async fn with_facts<T, F: Future<Output = Result<T, RpcError>>>(
     call: &Call,
-    mut hint: Option<String>,
+    hint: Option<String>,
     read: impl Fn(Call) -> F,
 ) -> Result<T, RpcError> {
-    let (mut facts, mut repeats, mut last) = (0, 0, Vec::new());
+    let limit = call.node.limits.fork_facts(call.group());
+    let (mut speculation, mut repeats, mut last) = (Speculation::new(limit.value), 0, Vec::new());
     loop {
         let missing = MissingFacts::default();
         let result = read(call.collecting(&missing)).await;
@@ -36,23 +41,14 @@ pub(crate) async fn with_facts<T, F: Future<Output = Result<T, RpcError>>>(
                 keys[0]
             )));
         }
-        last.clone_from(&keys);
-        facts += keys.len();
-        check_facts(facts, call.node.limits.fork_facts(call.group()))?;
+        let round = speculation.next_round(&keys).ok_or_else(|| RpcError::server(format!(
+            "the call needs more new accounts and slots of the live network, and one call may fetch {limit}; split it \
+             into smaller calls"
+)))?;
+        last = keys;
         let _turn = call.upstream_turn().await;
-        call.backend.fetch_facts(keys, hint.take()).await?;
+        call.backend.fetch_facts(round, hint.clone()).await?;
     }
-}
-
-/// Rejects a call that needs more facts than its client may fetch.
-fn check_facts(facts: usize, limit: Limit) -> Result<(), RpcError> {
-    if facts <= limit.value {
-        return Ok(());
-    }
-    Err(RpcError::server(format!(
-        "the call needs {facts} new accounts and slots of the live network, and one call may fetch {limit}; split it \
-         into smaller calls"
-    )))
 }
 
 /// Returns the block from which the chain forks, if it does.
@@ -107,44 +103,12 @@ pub(super) async fn is_before(
     let asked = call
         .backend
         .call_upstream(method.to_owned(), params.to_string());
-    let found: Option<BlockNumberFields> = serde_json::from_str(&asked.await?).unwrap_or_default();
+    Ok(is_up_to(asked.await?.as_bytes(), fork))
+}
+
+/// Returns whether an upstream block, transaction or receipt is at or before the fork block.
+pub(super) fn is_up_to(json: &[u8], fork: ForkPoint) -> bool {
+    let found: Option<BlockNumberFields> = serde_json::from_slice(json).unwrap_or_default();
     let number = found.and_then(|found| found.block_number.or(found.number));
-    Ok(number.is_some_and(|number| number.to::<u64>() <= fork.number))
-}
-
-/// Joins two lists.
-pub(crate) fn joined(first: Json, second: Json) -> Json {
-    let (mut text, rest) = (first.into_bytes(), second.into_bytes());
-    while text.last().is_some_and(|byte| *byte != b']') {
-        text.pop();
-    }
-    text.pop();
-    let is_empty = text
-        .iter()
-        .all(|byte| *byte == b'[' || byte.is_ascii_whitespace());
-    if !is_empty && rest[1..].trim_ascii() != b"]" {
-        text.push(b',');
-    }
-    text.extend_from_slice(&rest[1..]);
-    Json::raw(text)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::protocol::limits::Group;
-
-    #[test]
-    fn the_facts_of_one_call_have_a_limit() {
-        for (group, limit) in [
-            (Group::Local, 25_000),
-            (Group::Remote, 25_000),
-            (Group::ForeignPages, 5_000),
-        ] {
-            let of_group = crate::protocol::limits::Limits::default().fork_facts(group);
-            assert!(check_facts(limit, of_group).is_ok());
-            let refused = check_facts(limit + 1, of_group);
-            assert!(refused.is_err_and(|error| error.message().contains(&limit.to_string())));
-        }
-    }
+    number.is_some_and(|number| number.to::<u64>() <= fork.number)
 }

@@ -1,7 +1,9 @@
 //! Implements `--errors anvil`: the codes and texts of anvil 1.7.1 where they differ from geth's, for test suites that
 //! compare them. anvil's -32603 for a halt is left out, because viem repeats such a request.
 
-use super::{Cause, INVALID_PARAMS, METHOD_NOT_FOUND, RpcError, TRANSACTION_REJECTED};
+use super::{
+    Cause, INVALID_PARAMS, METHOD_NOT_FOUND, RpcError, SERVER_ERROR, TRANSACTION_REJECTED,
+};
 use praline_chain::{Rejection, evm::trace::failure::Failure};
 
 impl RpcError {
@@ -19,9 +21,28 @@ impl RpcError {
             Some(Cause::Rejected(rejection)) => match rejection {
                 Rejection::NonceTooLow { .. } => (TRANSACTION_REJECTED, "nonce too low"),
                 Rejection::InsufficientFunds { .. }
-                | Rejection::InsufficientFundsForCall { .. } => (
+                | Rejection::InsufficientFundsForCall { .. }
+                | Rejection::InsufficientFundsForTransfer(_) => (
                     TRANSACTION_REJECTED,
                     "Insufficient funds for gas * price + value",
+                ),
+                // The code tells a call from a transaction.
+                Rejection::IntrinsicGasTooLow { .. } if self.code() == SERVER_ERROR => (
+                    SERVER_ERROR,
+                    "intrinsic gas too high -- CallGasCostMoreThanGasLimit",
+                ),
+                Rejection::IntrinsicGasTooLow { .. } => (SERVER_ERROR, "intrinsic gas too low"),
+                Rejection::ExceedsBlockGasLimit => (
+                    SERVER_ERROR,
+                    "intrinsic gas too high -- tx.gas_limit > env.block.gas_limit",
+                ),
+                Rejection::FeeCapTooLow { .. } => (
+                    TRANSACTION_REJECTED,
+                    "max fee per gas less than block base fee",
+                ),
+                Rejection::TipAboveFeeCap { .. } => (
+                    TRANSACTION_REJECTED,
+                    "max priority fee per gas higher than max fee per gas",
                 ),
                 Rejection::AlreadyKnown => (TRANSACTION_REJECTED, "transaction already imported"),
                 Rejection::UnknownAccount(_) => (INVALID_PARAMS, "No Signer available"),

@@ -60,6 +60,7 @@ fn rejected(rejection: &Rejection) -> Option<String> {
         Rejection::TimestampInPast { got, previous } => {
             format!("Timestamp {got} is lower than the previous block's timestamp {previous}")
         }
+        Rejection::ReplacementUnderpriced => "Replacement transaction underpriced.".to_owned(),
         Rejection::UnknownAccount(address) => format!("Unknown account {address:#x}"),
         _ => return None,
     })

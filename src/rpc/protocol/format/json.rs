@@ -282,3 +282,20 @@ impl<'a> List<'a> {
         self.out
     }
 }
+
+/// Joins two lists.
+pub(crate) fn joined(first: Json, second: Json) -> Json {
+    let (mut text, rest) = (first.into_bytes(), second.into_bytes());
+    while text.last().is_some_and(|byte| *byte != b']') {
+        text.pop();
+    }
+    text.pop();
+    let is_empty = text
+        .iter()
+        .all(|byte| *byte == b'[' || byte.is_ascii_whitespace());
+    if !is_empty && rest[1..].trim_ascii() != b"]" {
+        text.push(b',');
+    }
+    text.extend_from_slice(&rest[1..]);
+    Json::raw(text)
+}

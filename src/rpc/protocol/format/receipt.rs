@@ -1,13 +1,14 @@
 //! Writes receipts.
 //!
 //! Only a receipt's logs have `blockTimestamp`, not the receipt itself, because the execution-apis tests compare all
-//! fields.
+//! fields. `--like anvil` adds it.
 
 use super::{
     json::{Json, List, Object},
     l2,
     log::{LogPlace, log},
 };
+use crate::protocol::like::Persona;
 use alloy::{
     consensus::{Eip658Value, ReceiptEnvelope, Transaction as _, TxReceipt as _},
     eips::eip7840::BlobParams,
@@ -23,6 +24,8 @@ use praline_chain::{
 pub(crate) struct Pricing {
     pub(super) blobs: Option<BlobParams>,
     pub(super) l2: L2Rules,
+    /// Whether each receipt has the block's time and its price of blob gas.
+    pub(super) is_extended: bool,
 }
 
 impl Pricing {
@@ -30,6 +33,15 @@ impl Pricing {
         Self {
             blobs: spec.rules(&block.header).blobs,
             l2: spec.forks.l2(),
+            is_extended: false,
+        }
+    }
+
+    /// Adds the fields that the receipts of a persona have.
+    pub(crate) fn like(self, persona: &Persona) -> Self {
+        Self {
+            is_extended: persona.extends_receipts,
+            ..self
         }
     }
 }
@@ -107,11 +119,15 @@ fn write_with(out: &mut Vec<u8>, block: &BlockRecord, index: usize, pricing: Pri
             }
         }
         l2::receipt_fields(o, tx, record, pricing.l2);
-        if let Some(gas) = envelope.blob_gas_used() {
-            o.quantity("blobGasUsed", gas);
-            if let (Some(params), Some(excess)) = (pricing.blobs, header.excess_blob_gas) {
-                o.quantity("blobGasPrice", params.calc_blob_fee(excess));
-            }
+        o.quantity_if("blobGasUsed", envelope.blob_gas_used());
+        if (pricing.is_extended || envelope.blob_gas_used().is_some())
+            && let (Some(params), Some(excess)) = (pricing.blobs, header.excess_blob_gas)
+        {
+            o.quantity("blobGasPrice", params.calc_blob_fee(excess));
+        }
+        if pricing.is_extended {
+            // anvil writes a number, not a quantity.
+            o.number("blockTimestamp", header.timestamp);
         }
     });
 }

@@ -49,11 +49,14 @@ fn without_blobs(fields: &Fields<'_>) -> Result<TransactionRequest, String> {
     {
         return Err(r#"both "data" and "input" are set and not equal, use "input""#.to_owned());
     }
+    let gas_price: Option<u128> = fields.get(&["gasPrice"])?;
+    let max_fee_per_gas = fields.get(&["maxFeePerGas"])?;
     Ok(TransactionRequest {
         from: fields.get(&["from"])?,
         to: recipient(fields)?,
-        gas_price: fields.get(&["gasPrice"])?,
-        max_fee_per_gas: fields.get(&["maxFeePerGas"])?,
+        // A filled or pending transaction repeats its fee cap there, and clients send it back.
+        gas_price: gas_price.filter(|price| Some(*price) != max_fee_per_gas),
+        max_fee_per_gas,
         max_priority_fee_per_gas: fields.get(&["maxPriorityFeePerGas"])?,
         max_fee_per_blob_gas: fields.get(&["maxFeePerBlobGas"])?,
         gas: fields.get(&["gas", "gasLimit"])?,

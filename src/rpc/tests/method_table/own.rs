@@ -16,6 +16,7 @@ const DEFINED_ELSEWHERE: &[&str] = &[
     "debug_getBadBlocks",
     "debug_getModifiedAccountsByHash",
     "debug_getRawBlockAccessList",
+    "debug_setHead",
     "eth_capabilities",
     "evm_getLatest",
     "evm_increaseBlocks",
