@@ -5,6 +5,7 @@ import json
 import os
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
+from urllib.parse import urlsplit
 
 import psutil
 import pytest
@@ -64,7 +65,7 @@ def test_the_socket_is_used_unless_its_path_is_too_long(monkeypatch, tmp_path):
         with PralineProvider(nodes=1) as provider:
             assert Web3(provider).is_connected()
             ports = [connection.raddr.port for connection in psutil.Process().net_connections() if connection.raddr]
-            return int(provider.url.rpartition(":")[2]) in ports
+            return urlsplit(provider.url).port in ports
 
     assert not uses_tcp()
     (deep := tmp_path / ("long" * 25)).mkdir()

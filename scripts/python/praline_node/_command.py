@@ -1,17 +1,61 @@
-"""Makes the command line of a node."""
+"""Makes the command line and the environment of a node."""
 
 import os
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from functools import cache
 from importlib import metadata
 from pathlib import Path
 
 from ._errors import PralineError
 
+# Every user can read a command line, so these keywords become environment variables. Some have several names.
+SECRETS = {
+    name: f"PRALINE_{names[0].upper()}"
+    for names in [
+        ("account", "wallet.accounts"),
+        ("mnemonic", "wallet.mnemonic"),
+        ("seed", "wallet.seed"),
+        ("mnemonic_seed_unsafe",),
+        ("fork_url", "rpc_url", "fork", "fork.url"),
+        ("fork_header", "fork_headers"),
+        ("fork_username", "fork.username"),
+        ("fork_password", "fork.password"),
+        ("fork_sources",),
+        ("networks",),
+        ("rpc_endpoint",),
+    ]
+    for name in names
+}
+# The node refuses two of these as flags, but lets one win among variables.
+MNEMONIC_SOURCES = ("mnemonic", "mnemonic_random", "mnemonic_seed_unsafe", "seed", "deterministic")
 
-def command(options: Mapping[str, object]) -> list[str]:
-    flags = [flag for name, value in options.items() for flag in _flags(name, value)]
-    return [os.environ.get("PRALINE_BINARY") or _installed(), *flags]
+
+def program() -> str:
+    return os.environ.get("PRALINE_BINARY") or _installed()
+
+
+def command(options: Mapping[str, object], inherited: Collection[str] | None) -> tuple[list[str], dict[str, str]]:
+    """Returns arguments and environment. `inherited` limits the PRALINE_ variables of this process that apply."""
+    flags = {name: list(_flags(name, value)) for name, value in options.items()}
+    sources = [name for name in MNEMONIC_SOURCES if flags.get(name)]
+    if len(sources) > 1:
+        raise PralineError(f"`{sources[0]}` cannot be used with `{sources[1]}`")
+
+    def applies(setting: str) -> bool:
+        return (inherited is None or setting in inherited) and not (sources and setting.lower() in MNEMONIC_SOURCES)
+
+    arguments = [program()]
+    environment = {
+        name: value
+        for name, value in os.environ.items()
+        if not name.startswith("PRALINE_") or applies(name.removeprefix("PRALINE_"))
+    }
+    for name, words in flags.items():
+        if name in SECRETS and words and options[name] is not True:
+            environment[SECRETS[name]] = ",".join(word.partition("=")[2] for word in words)
+        else:
+            arguments += words
+    return arguments, environment
 
 
 def _flags(name: str, value: object) -> Iterator[str]:

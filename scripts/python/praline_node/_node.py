@@ -7,11 +7,12 @@ every system.
 import gc
 import json
 import os
+import secrets
 import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
@@ -43,7 +44,8 @@ before_stop: list[Callable[["Node"], None]] = []
 class Node:
     """A process that serves `url`, and `ipc` if that is not `None`."""
 
-    def __init__(self, given: Mapping[str, Any]) -> None:
+    def __init__(self, given: Mapping[str, Any], inherited: Collection[str] | None = None) -> None:
+        """`inherited` names the PRALINE_ variables that apply, without that prefix. By default all apply."""
         if given.get("detach"):
             raise PralineError("a provider's node ends with its program, so it cannot `detach`")
         # A `Web3` is in a cycle, and a suite with a provider for each test could leave hundreds to a lazy collector.
@@ -51,31 +53,36 @@ class Node:
             gc.collect()
         defaults = {name: value for name, value in DEFAULTS.items() if not any(map(given.get, UNLESS.get(name, ())))}
         options = {**defaults, **extra_options, **given, "exit_with_stdin": True}
+        options |= _privacy(given, os.environ if inherited is None else {})
         if options["ipc"] is True:
             options["ipc"] = _socket_path()
         with tempfile.TemporaryDirectory(prefix="praline-", ignore_cleanup_errors=True) as directory:
             # A quiet node prints no address. It writes this file when it listens.
             ready = options["config_out"] = Path(given.get("config_out") or Path(directory, "ready.json"))
-            arguments = command(options)
+            arguments, environment = command(options, inherited)
             ready.unlink(missing_ok=True)
-            self._start(arguments)
+            self._start(arguments, environment)
             try:
-                url = self._await(ready)["nodes"][0]["rpc"]
+                config = self._await(ready)
+                # The file's URLs lack the path, without which its readers cannot connect.
+                for member in config["nodes"]:
+                    member["rpc"] = urljoin(member["rpc"], environment.get("PRALINE_RPC_ENDPOINT", ""))
+                ready.write_text(json.dumps(config, indent=2))
             except BaseException:
                 self._process.kill()
                 self._reap()
                 raise
         self.ipc = os.path.abspath(str(options["ipc"])) if options["ipc"] else None
         # Windows cannot connect to the address that means all.
-        url = url.replace("//0.0.0.0:", "//127.0.0.1:").replace("//[::]:", "//[::1]:")
-        self.url: str = urljoin(url, given.get("rpc_endpoint") or "")
+        self.url: str = config["nodes"][0]["rpc"].replace("//0.0.0.0:", "//127.0.0.1:").replace("//[::]:", "//[::1]:")
 
-    def _start(self, arguments: list[str]) -> None:
+    def _start(self, arguments: list[str], environment: Mapping[str, str]) -> None:
         self._errors = tempfile.TemporaryFile()  # noqa: SIM115
         try:
             # In a group of its own, the node survives a Ctrl-C that a debugger or a notebook handles.
             self._process = subprocess.Popen(
                 arguments,
+                env=environment,
                 stdin=subprocess.PIPE,
                 stderr=self._errors,
                 start_new_session=True,
@@ -117,6 +124,16 @@ class Node:
         running.discard(self)
         self._process.communicate()
         self._errors.close()
+
+
+def _privacy(given: Mapping[str, Any], variables: Mapping[str, str]) -> dict[str, object]:
+    """Returns the options that hide a node. A caller who chooses its port or path has clients that expect it there."""
+    if given.get("port", 0) not in (0, "0") or given.get("rpc_endpoint") or variables.get("PRALINE_RPC_ENDPOINT"):
+        return {}
+    options: dict[str, object] = {"rpc_endpoint": f"/secret/{secrets.token_hex(16)}"}
+    if not (given.keys() & {"allow_origin", "no_cors", "config"} or "PRALINE_ALLOW_ORIGIN" in variables):
+        options["no_cors"] = True
+    return options
 
 
 def _socket_path() -> str | None:
