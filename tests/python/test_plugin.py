@@ -32,6 +32,17 @@ def test_all_share_the_branch(vault, praline_w3, praline_async_w3, _):
     assert asyncio.run(praline_async_w3.eth.get_balance(vault.address)) == 10
 """
 
+EXTENDED = """
+import pytest
+
+@pytest.fixture(scope="session")
+def praline_options(praline_options):
+    return {**praline_options, "chain_id": 6}
+
+def test(request):
+    assert request.getfixturevalue("praline_w3").eth.chain_id == 6
+"""
+
 FAILING = """
 import pytest, web3
 from praline_node import PralineProvider
@@ -104,6 +115,15 @@ def test_the_guide_shows_what_its_code_prints(guide, python):
 def test_each_test_has_a_fresh_branch(python, project, workers):
     (project / "test_vault.py").write_text(ISOLATED)
     assert "8 passed" in python("-m", "pytest", f"-n{workers}")
+
+
+@pytest.mark.parametrize("workers", [0, 2])
+def test_each_file_gets_its_own_options(python, project, workers):
+    (project / "isolated.py").write_text(ISOLATED)
+    (project / "extended.py").write_text(EXTENDED)
+    (project / "plain.py").write_text("def test(vault):\n    assert vault.w3.eth.chain_id == 31337\n")
+    files = ["test_vault.py", "chains.py", "isolated.py", "extended.py", "plain.py"]
+    assert "13 passed" in python("-m", "pytest", f"-n{workers}", "-k", "not withdraw", *files)
 
 
 def test_a_failure_shows_its_own_stack(python, project):

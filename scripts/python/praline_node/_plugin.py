@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterator
+from collections.abc import Callable, Generator, Iterator
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -29,13 +30,14 @@ def pytest_configure(config: pytest.Config) -> None:
     path = config.invocation_params.dir / lcov if lcov else None
     if path and (path.is_dir() or not path.parent.is_dir()):
         raise pytest.UsageError(f"--praline-lcov: {path} is not a file in an existing directory")
+    config.pluginmanager.register(OptionsPlugin())
     if path or config.getoption("praline_cov"):
         config.pluginmanager.register(CoveragePlugin(path))
 
 
 @pytest.fixture(scope="session")
 def praline_options() -> dict[str, Any]:
-    """The keywords of the session's `PralineProvider`. Override it in `conftest.py`."""
+    """The keywords of the session's `PralineProvider`. Override it in `conftest.py`, or in a file of tests."""
     return {}
 
 
@@ -115,6 +117,35 @@ def pytest_runtest_makereport() -> Generator[None, Any, None]:
     report = (yield).get_result()
     if report.failed and _stacks.current and (text := _stacks.current.text()):
         report.sections.append(("Solidity stack traces", text))
+
+
+class OptionsPlugin:
+    """Ends the session's node before a test that sees another `praline_options`.
+
+    pytest caches a session's fixture even if a file overrides a fixture on which it depends.
+    """
+
+    def __init__(self) -> None:
+        self._test: Any = None
+        self._options: object = None
+        self._finish: Callable[[], None] | None = None
+
+    def pytest_runtest_setup(self, item: pytest.Item) -> None:
+        self._test = item
+        if self._finish and self._visible_options() != self._options:
+            finish, self._finish = self._finish, None
+            # This also ends the fixtures that have deployed to the node, so they run again.
+            finish()
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_fixture_setup(self, fixturedef: Any, request: pytest.FixtureRequest) -> None:
+        if fixturedef.argname == "_praline_provider":
+            self._options, self._finish = self._visible_options(), partial(fixturedef.finish, request)
+
+    def _visible_options(self) -> object:
+        # pytest has no public way to ask which definitions of a fixture a test sees.
+        place = self._test if getattr(pytest, "version_tuple", ()) >= (8, 1) else self._test.nodeid
+        return self._test.session._fixturemanager.getfixturedefs("praline_options", place)
 
 
 class CoveragePlugin:
