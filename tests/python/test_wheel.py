@@ -19,8 +19,9 @@ PLATFORMS = {
 }
 
 
-def test_the_command_has_the_version_of_the_package():
-    printed = subprocess.check_output([Path(sys.executable).with_name("praline"), "--version"], text=True)
+@pytest.mark.parametrize("command", ["praline", "praline-node"])
+def test_the_command_has_the_version_of_the_package(command):
+    printed = subprocess.check_output([Path(sys.executable).with_name(command), "--version"], text=True)
     assert printed.replace("-rc.", "rc") == f"praline {metadata.version('praline-node')}\n"
 
 
@@ -34,6 +35,7 @@ def test_pip_picks_the_binaries_of_a_system(python, project, system):
     python(*INSTALL, "--target", "installed", "--platform", PLATFORMS[system], "praline-node")
     suffix = ".exe" if system.startswith("win32") else ""
     found = {file.name: file.read_text() for file in (project / "installed/bin").iterdir()}
+    assert "praline_node.__main__" in found.pop("praline-node")
     assert found == {name + suffix: f"{name} for {system}\n" for name in ("praline", "praline-simulator")}
 
 
