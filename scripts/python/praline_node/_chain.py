@@ -62,11 +62,15 @@ class Chain:
             self.close = weakref.finalize(self, _end, node, self._connections, main and main.named(name), made)
         # The snapshots that stand for those which a revert has used up.
         self.renewed: dict[int, str] = {}
+        # The accounts of `add_account` in their order, and whether `disable_auto_mine_transactions` is in effect.
+        self.added_accounts: list[str] = []
+        self.replaces_freely = False
 
     def branch(self, chains: bool | Sequence[str] = False) -> "Chain":
         options = {"ttl": 0, "chains": chains} if chains else {"ttl": 0}
         branch = Chain(self.node, self._main or self, self.call("branch_create", options), self.name)
         branch.renewed = dict(self.renewed)
+        branch.added_accounts, branch.replaces_freely = list(self.added_accounts), self.replaces_freely
         return branch
 
     def urls(self) -> Mapping[str, str]:

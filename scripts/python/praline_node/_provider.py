@@ -8,12 +8,12 @@ from web3.providers.async_base import AsyncJSONBaseProvider
 from web3.providers.base import JSONBaseProvider
 from web3.types import RPCEndpoint, RPCResponse
 
-from . import _stacks, _tester
+from . import _failures, _tester
 from ._chain import Chain, new_chain
 from ._types import ChainOptions, ChainSummary, RefreshReport
 
 if TYPE_CHECKING:
-    from typing_extensions import Self, Unpack
+    from typing_extensions import Never, Self, Unpack
 
 # The keywords of `create_chain` with other names in `chain_create`. The node refuses unknown ones.
 KEYS = {"source": "from", "chain_id": "chainId", "block_time": "blockTime"}
@@ -23,8 +23,13 @@ class _OnChain:
     # The provider of a named chain follows the one that made it, which the plugin moves to each test's branch.
     _leader: "_OnChain | None" = None
 
-    def __init__(self, **options: Any) -> None:
+    def __init__(self, *unexpected: "Never", **options: Any) -> None:
         """Starts a node. The keywords are the flags of `praline`, such as `chain_id=5` and `no_mining=True`."""
+        if unexpected:
+            raise TypeError(
+                f"{type(self).__name__} takes only keywords; to pass an `EthereumTester` or a backend, "
+                "use the classes of praline_node.tester"
+            )
         super().__init__()
         self._own = new_chain(options)
 
@@ -65,7 +70,7 @@ class _OnChain:
 
     @property
     def url(self) -> str:
-        """The chain's HTTP address, for other clients and for a browser. With `ws` for `http`, it serves WebSocket."""
+        """The chain's secret URL, for other clients and for a browser. With `ws` for `http`, it serves WebSocket."""
         return self._chain.url
 
     @property
@@ -80,10 +85,8 @@ class _OnChain:
         chain = self._chain
         params = _tester.with_sender(chain, method, params)
         response = _tester.request(chain, method, params)
-        if _stacks.current is not None:
-            _stacks.current.notice(chain, method, params, response)
-        if "error" in response:
-            _tester.raise_transaction_failed(method, response["error"])
+        if "error" in response and method in _tester.WITH_SENDER:
+            _failures.raise_transaction_failed(response)
         return cast(RPCResponse, response)
 
 

@@ -28,9 +28,12 @@ class Stacks:
         elif result and method in SENDS:
             self._unread[result] = chain
         elif result and method == "eth_getTransactionReceipt":
-            sent = result["transactionHash"]
-            if self._unread.pop(sent, None) and result.get("status") == "0x0":
-                self._explain(f"transaction {sent}", chain, [sent], {})
+            self.notice_receipt(chain, result)
+
+    def notice_receipt(self, chain: "Chain", receipt: dict[str, Any]) -> None:
+        sent = receipt["transactionHash"]
+        if self._unread.pop(sent, None) and receipt.get("status") == "0x0":
+            self._explain(f"transaction {sent}", chain, [sent], {})
 
     def text(self) -> str:
         while self._unread:
@@ -50,3 +53,11 @@ class Stacks:
 
 # The collector of the running test.
 current: Stacks | None = None
+
+
+def request(chain: "Chain", method: str, params: Any) -> dict[str, Any]:
+    """Sends a request, and shows its response to the running test's collector."""
+    response = chain.request(method, params)
+    if current is not None:
+        current.notice(chain, method, params, response)
+    return response

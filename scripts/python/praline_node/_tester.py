@@ -1,21 +1,22 @@
 """What suites for `EthereumTesterProvider` rely on, in terms of the node's methods."""
 
-import sys
 from collections.abc import Callable, Mapping
-from functools import cache
-from typing import Any
+from typing import Any, NoReturn
 
+import rlp
+from eth_account import Account
 from eth_typing import ChecksumAddress
+from hexbytes import HexBytes
 from web3 import Web3
-from web3.exceptions import ContractCustomError, ContractLogicError
 
+from . import _stacks
 from ._chain import Chain
-from ._errors import PralineError
+from ._failures import tester_error
 
 WITH_SENDER = {"eth_call", "eth_estimateGas", "eth_sendTransaction", "eth_createAccessList"}
 # `evm_mine` takes a count in eth-tester, and a timestamp elsewhere. This one is in the year 2001.
 TIMESTAMP_MIN = 10**9
-ERROR_STRING, PANIC, OFFCHAIN_LOOKUP = "0x08c379a0", "0x4e487b71", "0x556f1830"
+NONCE_IN_POOL = ("replacement transaction underpriced", "already known")
 
 
 class Tester:
@@ -24,13 +25,27 @@ class Tester:
     def __init__(self, chain: Callable[[], Chain]) -> None:
         self._chain = chain
 
-    def get_accounts(self) -> tuple[ChecksumAddress, ...]:
-        return tuple(map(Web3.to_checksum_address, self._chain().call("eth_accounts")))
+    def __getattr__(self, name: str) -> NoReturn:
+        raise AttributeError(f"`ethereum_tester` has no `{name}` here; praline_node.tester has all of eth-tester")
 
-    def add_account(self, private_key: str) -> ChecksumAddress:
-        address = self._chain().call("personal_importRawKey", private_key, "")
-        self._chain().call("personal_unlockAccount", address, "", 0)
+    def get_accounts(self) -> tuple[ChecksumAddress, ...]:
+        return tuple(map(Web3.to_checksum_address, _accounts(self._chain())))
+
+    def add_account(self, private_key: str, password: str | None = None) -> ChecksumAddress:
+        """An account with a password is locked until `unlock_account`."""
+        address = self._chain().call("personal_importRawKey", private_key, password or "")
+        self._chain().added_accounts.append(address)
+        if password is None:
+            self.unlock_account(address, "")
         return Web3.to_checksum_address(address)
+
+    def unlock_account(self, account: str, password: str, unlock_seconds: int | None = None) -> None:
+        response = self._chain().request("personal_unlockAccount", [account, password, unlock_seconds or 0])
+        if "error" in response:
+            raise tester_error("ValidationError", response["error"]["message"])
+
+    def lock_account(self, account: str) -> None:
+        self._chain().call("personal_lockAccount", account)
 
     def take_snapshot(self) -> int:
         return int(self._chain().call("evm_snapshot"), 16)
@@ -40,7 +55,8 @@ class Tester:
         chain = self._chain()
         snapshot_id = int(str(snapshot_id), 0)
         if not chain.call("evm_revert", chain.renewed.get(snapshot_id, snapshot_id)):
-            raise PralineError(f"there is no snapshot {snapshot_id}; a revert to an earlier one removes it")
+            message = f"there is no snapshot {snapshot_id}; a revert to an earlier one removes it"
+            raise tester_error("SnapshotNotFound", message)
         chain.renewed[snapshot_id] = chain.call("evm_snapshot")
 
     def reset_to_genesis(self) -> None:
@@ -50,29 +66,42 @@ class Tester:
         """Mines a block one second before that time, so that the next one can have it."""
         head = int(self._chain().call("eth_getBlockByNumber", "latest", False)["timestamp"], 16)
         if to_timestamp <= head:
-            raise PralineError(f"cannot travel back to {to_timestamp}: the newest block has the time {head}")
+            message = f"cannot travel back to {to_timestamp}: the newest block has the time {head}"
+            raise tester_error("ValidationError", message)
         if to_timestamp - 1 > head:
             self._chain().call("evm_mine", to_timestamp - 1)
         self._chain().call("evm_setNextBlockTimestamp", to_timestamp)
 
-    def mine_blocks(self, num_blocks: int = 1) -> list[str]:
+    def mine_blocks(self, num_blocks: int = 1, coinbase: str | None = None) -> list[str]:
         """Returns the hashes of the new blocks, at most of the last thousand."""
         call = self._chain().call
+        if coinbase is not None:
+            usual = call("eth_coinbase")
+            call("anvil_setCoinbase", coinbase)
+            try:
+                return self.mine_blocks(num_blocks)
+            finally:
+                call("anvil_setCoinbase", usual)
         call("anvil_mine", num_blocks)
         head = int(call("eth_blockNumber"), 16)
         numbers = range(head - num_blocks + 1, head + 1)[-1000:]
         return [call("eth_getBlockByNumber", hex(number), False)["hash"] for number in numbers]
 
-    def mine_block(self) -> str:
-        return self.mine_blocks()[0]
+    def mine_block(self, coinbase: str | None = None) -> str:
+        return self.mine_blocks(1, coinbase)[0]
 
     def disable_auto_mine_transactions(self) -> None:
+        """From now on, a transaction replaces a waiting one with the same nonce at any price."""
         self._chain().call("evm_setAutomine", False)
+        self._chain().replaces_freely = True
 
-    def enable_auto_mine_transactions(self) -> None:
-        """Also mines a block, with the transactions that wait."""
-        self._chain().call("evm_mine")
-        self._chain().call("evm_setAutomine", True)
+    def enable_auto_mine_transactions(self) -> list[str]:
+        """Also mines a block with the transactions that wait, and returns their hashes."""
+        chain = self._chain()
+        block = chain.call("eth_getBlockByHash", self.mine_block(), False)
+        chain.call("evm_setAutomine", True)
+        chain.replaces_freely = False
+        return list(block["transactions"])
 
 
 def with_sender(chain: Chain, method: str, params: Any) -> Any:
@@ -95,24 +124,49 @@ def request(chain: Chain, method: str, params: Any) -> dict[str, Any]:
             tester.revert_to_snapshot(snapshot)
         case "testing_timeTravel", [int(timestamp)]:
             tester.time_travel(timestamp)
+        case "eth_accounts", _ if chain.added_accounts:
+            result = _accounts(chain)
+        case "eth_estimateGas", [call] | [call, "latest" | None]:
+            return _stacks.request(chain, method, [call, *_next_block(chain)])
+        case "eth_sendTransaction" | "eth_sendRawTransaction", [transaction] if chain.replaces_freely:
+            return _send_or_replace(chain, method, transaction)
         case _:
-            return chain.request(method, params)
+            return _stacks.request(chain, method, params)
     return {"jsonrpc": "2.0", "id": 0, "result": result}
 
 
-def raise_transaction_failed(method: str, error: Mapping[str, Any]) -> None:
-    """In a program that has imported eth-tester's `TransactionFailed`, web3.py's error for a revert is also that."""
-    exceptions = sys.modules.get("eth_tester.exceptions")
-    data = error.get("data", "0x")
-    # Vyper and old Solidity fail by an invalid opcode.
-    has_failed = error["code"] == 3 or error["message"].startswith("invalid opcode")
-    if exceptions is None or method not in WITH_SENDER or not has_failed or data[:10] in (PANIC, OFFCHAIN_LOOKUP):
-        return
-    if len(data) >= 10 and data[:10] != ERROR_STRING:
-        raise _both(ContractCustomError, exceptions.TransactionFailed)(data, data=data)
-    raise _both(ContractLogicError, exceptions.TransactionFailed)(error["message"], data=data)
+def _accounts(chain: Chain) -> list[str]:
+    places = {address: place for place, address in enumerate(chain.added_accounts)}
+    return sorted(chain.call("eth_accounts"), key=lambda address: places.get(address, -1))
 
 
-@cache
-def _both(of_web3: type, of_tester: type) -> Any:
-    return type(of_web3.__name__, (of_web3, of_tester), {"__module__": of_web3.__module__})
+def _next_block(chain: Chain) -> list[object]:
+    """web3.py estimates at `latest`. eth-tester uses that state, but the number and time of the next block."""
+    if chain.call("txpool_status")["pending"] == "0x0":
+        return ["pending"]
+    block = chain.call("eth_getBlockByNumber", "pending", False)
+    return ["latest", {}, {"number": block["number"], "time": block["timestamp"]}]
+
+
+def _send_or_replace(chain: Chain, method: str, transaction: Any) -> dict[str, Any]:
+    response = _stacks.request(chain, method, [transaction])
+    # The node checks this last, so an invalid transaction displaces nothing.
+    if response.get("error", {}).get("message") not in NONCE_IN_POOL:
+        return response
+    sender, nonce = _sender_and_nonce(transaction)
+    for waiting in chain.call("txpool_contentFrom", sender).values():
+        if replaced := waiting.get(str(nonce)):
+            chain.call("anvil_dropTransaction", replaced["hash"])
+    return _stacks.request(chain, method, [transaction])
+
+
+def _sender_and_nonce(transaction: Any) -> tuple[str, int]:
+    if isinstance(transaction, Mapping):
+        return transaction["from"], int(str(transaction["nonce"]), 0)
+    raw = bytes(HexBytes(transaction))
+    # A typed transaction (EIP-2718) begins with its type and chain id. With blobs, it is the first item of a list.
+    is_typed = raw[0] < 0x80
+    fields = rlp.decode(raw[1:] if is_typed else raw)
+    if isinstance(fields[0], list):
+        fields = fields[0]
+    return Account.recover_transaction(raw), int.from_bytes(fields[1 if is_typed else 0], "big")
