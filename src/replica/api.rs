@@ -18,7 +18,7 @@ use praline_chain::{
     command::{Command, EntryInfo, Extension, Outcome, Write},
     facts::FactKey,
     pruning::KeepHistory,
-    refresh::Refreshed,
+    refresh::RefreshReport,
 };
 use praline_types::{LogIndex, MemberId, MemberStatus, RequestId, Role, Term};
 use std::{
@@ -308,7 +308,7 @@ pub trait Backend: Send + Sync + fmt::Debug + 'static {
         &self,
         _block: Option<String>,
         _is_dry: bool,
-    ) -> BoxFuture<'_, Result<Refreshed, WriteError>> {
+    ) -> BoxFuture<'_, Result<RefreshReport, WriteError>> {
         Box::pin(async { Err(UpstreamError::NoUrl.into()) })
     }
     /// Returns what an operator should look at, such as a wrong clock.

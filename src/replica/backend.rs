@@ -23,7 +23,7 @@ use praline_chain::{
     block::BlockRecord,
     command::{Command, Extension, Outcome, Write},
     facts::FactKey,
-    refresh::Refreshed,
+    refresh::RefreshReport,
 };
 use praline_consensus::{MemberChange, Membership, MembershipError};
 use praline_types::{Member, MemberId, MemberStatus, RequestId, Role};
@@ -302,7 +302,7 @@ impl Backend for Replica {
         &self,
         block: Option<String>,
         is_dry: bool,
-    ) -> BoxFuture<'_, Result<Refreshed, WriteError>> {
+    ) -> BoxFuture<'_, Result<RefreshReport, WriteError>> {
         Box::pin(self.0.router.refresh(block, is_dry))
     }
 

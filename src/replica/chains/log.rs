@@ -86,7 +86,10 @@ impl ReplicatedLog for ChainLog {
             // A fork and a refresh replace the history. Filters and settings add none.
             Command::Write(Write::Fork { .. })
             | Command::Extension(
-                Extension::Refresh(_) | Extension::Notice(_) | Extension::Policy(_),
+                Extension::Refresh(_)
+                | Extension::RefreshOnward(_)
+                | Extension::Notice(_)
+                | Extension::Policy(_),
             ) => Ok(()),
             Command::Write(Write::Facts(_)) => {
                 self.check_size(|limit| limit.max(FACTS_RESERVE_MIN))

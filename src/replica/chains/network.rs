@@ -103,6 +103,10 @@ impl Upstream for Network {
         self.hiding(self.inner.facts(at, keys))
     }
 
+    fn cached_facts(&self, at: ForkPoint, keys: Vec<FactKey>) -> BoxFuture<'_, Facts> {
+        self.inner.cached_facts(at, keys)
+    }
+
     fn access_list(&self, at: ForkPoint, call: String) -> BoxFuture<'_, Vec<FactKey>> {
         self.inner.access_list(at, call)
     }

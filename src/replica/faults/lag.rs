@@ -21,7 +21,7 @@ use praline_chain::{
     block::BlockRecord,
     command::{Extension, Outcome, Write},
     facts::FactKey,
-    refresh::Refreshed,
+    refresh::RefreshReport,
 };
 use praline_consensus::{MemberChange, MembershipError};
 use praline_types::MemberId;
@@ -192,7 +192,7 @@ impl Backend for LaggingBackend {
         &self,
         block: Option<String>,
         is_dry: bool,
-    ) -> BoxFuture<'_, Result<Refreshed, WriteError>> {
+    ) -> BoxFuture<'_, Result<RefreshReport, WriteError>> {
         self.inner.refresh(block, is_dry)
     }
 

@@ -11,7 +11,7 @@ use praline_chain::{
     command::{Command, Extension, Write},
     facts::Facts,
     genesis_parts,
-    refresh::{Refresh, Refreshed},
+    refresh::{Refresh, RefreshReport},
 };
 use praline_types::task::block_in_place;
 use std::sync::Arc;
@@ -31,7 +31,7 @@ impl Router {
         &self,
         block: Option<String>,
         is_dry: bool,
-    ) -> Result<Refreshed, WriteError> {
+    ) -> Result<RefreshReport, WriteError> {
         let unchanged = |error: UpstreamError| nothing_done(error.into(), "nothing was changed");
         self.caught_up().await?;
         if self.fetcher.fork_point().is_none() {

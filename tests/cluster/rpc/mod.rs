@@ -4,5 +4,5 @@ mod amsterdam;
 mod cheats;
 mod execution_apis;
 mod habits;
-mod habits;
 pub(crate) mod methods;
+mod personas;

@@ -72,6 +72,14 @@ pub struct Refreshed {
     pub transactions: usize,
     /// The conflicts, by account.
     pub conflicts: Vec<Conflict>,
+}
+
+/// What a refresh does, with its effects on contracts.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct RefreshReport {
+    /// What stays and what ends.
+    pub summary: Refreshed,
     /// The contracts that both sides have deployed. Their storage here hides the network's.
     pub deployed_twice: Vec<Address>,
     /// The number of empty blocks after the new block.
@@ -145,7 +153,7 @@ fn lacked(state: &State, changes: &BTreeMap<Address, Changed>) -> Vec<FactKey> {
 impl Chain {
     /// Returns what a refresh would do, or the facts that it lacks.
     #[doc(hidden)]
-    pub fn try_refresh(&self, refresh: &Refresh) -> Result<Refreshed, Rejection> {
+    pub fn try_refresh(&self, refresh: &Refresh) -> Result<RefreshReport, Rejection> {
         self.clone()
             .refresh_onward(refresh, 0, &mut StateChanges::default())
     }
@@ -156,7 +164,7 @@ impl Chain {
         refresh: &Refresh,
         now_ms: u64,
         changes: &mut StateChanges,
-    ) -> Result<Refreshed, Rejection> {
+    ) -> Result<RefreshReport, Rejection> {
         let old = self.clone();
         let mut report = self.refresh(refresh, now_ms, changes)?;
         if let Some(fork) = &old.fork {
@@ -197,8 +205,12 @@ impl Chain {
         refresh: &Refresh,
         now_ms: u64,
         changes: &mut StateChanges,
-    ) -> Result<Refreshed, Rejection> {
-        let (old, mut report) = (self.clone(), self.check_refresh(refresh)?);
+    ) -> Result<RefreshReport, Rejection> {
+        let old = self.clone();
+        let mut report = RefreshReport {
+            summary: self.check_refresh(refresh)?,
+            ..RefreshReport::default()
+        };
         self.version += 1;
         self.startup.last_reset = self.version;
         self.appendix.horizon = None;
@@ -225,9 +237,9 @@ impl Chain {
                 report.deployed_twice.push(*address);
             }
             let conflicts = old.carry(*address, account, theirs, &mut overlay)?;
-            report.conflicts.extend(conflicts);
-            report.accounts += 1;
-            report.slots += account.slots.len();
+            report.summary.conflicts.extend(conflicts);
+            report.summary.accounts += 1;
+            report.summary.slots += account.slots.len();
         }
         self.version += 1;
         let (state, diff) = overlay.finish();

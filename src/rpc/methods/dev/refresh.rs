@@ -31,17 +31,17 @@ pub(super) async fn refresh(call: &Call, target: ForkTarget, is_dry: bool) -> Rp
     }
     let report = json!({
         "dryRun": is_dry,
-        "fromBlock": report.from_block,
-        "toBlock": report.to_block,
-        "keptAccounts": report.accounts,
-        "keptSlots": report.slots,
-        "droppedBlocks": report.blocks,
-        "droppedTransactions": report.transactions,
+        "fromBlock": report.summary.from_block,
+        "toBlock": report.summary.to_block,
+        "keptAccounts": report.summary.accounts,
+        "keptSlots": report.summary.slots,
+        "droppedBlocks": report.summary.blocks,
+        "droppedTransactions": report.summary.transactions,
         "addedBlocks": report.added_blocks,
         "hardfork": report.hardforks.map(|[from, to]| json!({"from": from.name(), "to": to.name()})),
         "gasLimit": report.gas_limits.map(|[from, to]| json!({"from": from, "to": to})),
         "deployedOnBothSides": report.deployed_twice,
-        "conflicts": report.conflicts.iter().map(conflict_json).collect::<Vec<_>>(),
+        "conflicts": report.summary.conflicts.iter().map(conflict_json).collect::<Vec<_>>(),
     });
     Ok(Json::raw(report.to_string()))
 }
