@@ -80,6 +80,11 @@ impl Replica {
         });
         overruled
             .map(|(name, _, members)| {
+                if members.is_empty() {
+                    return format!(
+                        "the cluster keeps its setting `{name}` until no config has that key"
+                    );
+                }
                 let sources: Vec<_> = members.iter().map(name_of).collect();
                 format!(
                     "the cluster keeps its setting `{name}`, which comes from {}",

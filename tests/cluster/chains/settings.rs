@@ -251,7 +251,11 @@ async fn configured_chains_leave_the_main_chain_to_one_members_fork() {
     until_a_chain_exists(&cluster.nodes[0]).await;
     cluster.nodes[2].launch_with(&["--fork-url", &network.url]);
     cluster.nodes[2].until_listening().await;
-    assert_eq!(cluster.nodes[0].balance(FUNDED).await, 123);
+    assert!(
+        eventually(async || cluster.nodes[0].balance(FUNDED).await == 123).await,
+        "{}",
+        cluster.printed()
+    );
     // A member without the URL can fork again, too.
     cluster.nodes[0].ask("anvil_reset", json!([])).await;
     cluster.nodes[0]

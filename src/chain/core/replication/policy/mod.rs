@@ -183,8 +183,7 @@ impl Policy {
     ) {
         let is_member =
             |id: &MemberId| cluster.map_or(*id != EARLIER_CLUSTER, |all| all.contains(id));
-        // The config of a new member may be an old copy, so it overrides nothing.
-        let is_joining = config.is_added && !config.members.iter().any(|id| self.knows(*id));
+        let is_first = !config.members.iter().any(|id| self.knows(*id));
         let known = self.mentions.keys().chain(config.mentioned.keys());
         let mut all: BTreeSet<String> = known.chain(config.defaults.keys()).cloned().collect();
         if has_random_mnemonic && config.has_default_mnemonic {
@@ -197,14 +196,20 @@ impl Policy {
             if is_edited {
                 // A member that has left cannot withdraw its value, so the next edit does.
                 let stays =
-                    |id: &MemberId| !config.members.contains(id) && (is_joining || is_member(id));
-                mentions.retain_mut(|mention| {
+                    |id: &MemberId| !config.members.contains(id) && (is_first || is_member(id));
+                for mention in &mut mentions {
                     mention.members.retain(stays);
-                    !mention.members.is_empty()
-                });
+                }
                 if let Some(value) = value {
+                    // The config of a new member may be an old copy, and a restored one may be as the backup knew it.
+                    let is_restored = |old: &Mention| {
+                        old.value == *value && old.members.contains(&EARLIER_CLUSTER)
+                    };
+                    let is_joining =
+                        is_first && (config.is_added || mentions.iter().any(is_restored));
                     add_mention(&mut mentions, value, &config.members, is_joining);
                 }
+                drop_withdrawn(&mut mentions);
             }
             if !mentions.is_empty() {
                 self.defaults.remove(&name);
@@ -242,22 +247,24 @@ impl Policy {
     /// Returns what a backup keeps. It must not have the accounts' keys, so the chain spec of a restored cluster follows
     /// that cluster's config.
     pub(crate) fn for_backup(&self) -> Self {
-        let kept = self
-            .mentioned()
-            .filter(|(name, ..)| !spec::has_setting(name));
-        let inherited = |value: &Value| {
-            vec![Mention {
-                value: value.clone(),
-                members: [EARLIER_CLUSTER].into(),
-            }]
-        };
+        let mut mentions = self.mentions.clone();
+        mentions.retain(|name, _| !spec::has_setting(name));
+        for mention in mentions.values_mut().flatten() {
+            mention.members = [EARLIER_CLUSTER].into();
+        }
         Self {
-            mentions: kept
-                .map(|(name, value, _)| (name.clone(), inherited(value)))
-                .collect(),
+            mentions,
             ..Self::default()
         }
     }
+}
+
+/// Drops the values that no config has. The one in force goes last, so that a removal never revives an overruled value.
+fn drop_withdrawn(mentions: &mut Vec<Mention>) {
+    let in_force = mentions.pop();
+    mentions.retain(|mention| !mention.members.is_empty());
+    let is_mentioned = !mentions.is_empty();
+    mentions.extend(in_force.filter(|last| is_mentioned || !last.members.is_empty()));
 }
 
 /// Adds members to the mention of a value, and puts that in force unless they are joining.

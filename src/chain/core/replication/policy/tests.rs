@@ -50,7 +50,7 @@ fn the_newest_edit_is_in_force_until_no_config_mentions_the_setting() {
         (1, day, day),
         (2, week, day),
         (3, None, day),
-        (1, None, week),
+        (1, None, day),
         (2, None, None),
     ];
     check(&mut Policy::default(), &ALL, &starts);
@@ -91,6 +91,17 @@ fn a_setting_outlives_its_members_and_a_restore_until_it_is_edited() {
             (ADDED, week, week),
             (ADDED, None, None),
         ],
+    );
+}
+
+#[test]
+fn after_a_restore_only_a_new_value_is_an_edit() {
+    let (mut policy, week, day, all) = (Policy::default(), Some("7d"), Some("1d"), Some("all"));
+    check(&mut policy, &ALL, &[(1, day, day), (2, week, week)]);
+    check(
+        &mut policy.for_backup(),
+        &ALL,
+        &[(1, day, week), (3, all, all), (2, week, all)],
     );
 }
 
