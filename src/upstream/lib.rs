@@ -30,7 +30,7 @@ mod websocket;
 
 use alloy::primitives::{U64, keccak256};
 use cache::Cache;
-use futures::future::BoxFuture;
+use futures::{StreamExt as _, future::BoxFuture, stream::FuturesUnordered};
 use parking_lot::RwLock;
 use praline_chain::{
     ForkBase, ForkChoices, ForkPoint,
@@ -112,6 +112,8 @@ pub struct Client {
     endpoints: RwLock<Endpoints>,
 }
 
+/// The time after which the next server is asked beside a silent one. Clients give up long before a request times out.
+const HEAD_START: Duration = Duration::from_secs(4);
 /// The number of pending forks for which the previous servers are kept. More rarely overlap.
 const PREVIOUS_MAX: usize = 16;
 
@@ -186,24 +188,34 @@ impl Client {
     ) -> Result<T, UpstreamError> {
         let endpoints = self.endpoints()?;
         let is_alone = endpoints.len() == 1;
-        let mut failure = UpstreamError::NoUrl;
-        for (place, endpoint) in endpoints.iter().enumerate() {
+        let (ask, endpoints) = (&ask, &endpoints);
+        let attempt = |place: usize| async move {
+            let endpoint = &endpoints[place];
             if let Some(at) = at.filter(|_| !is_alone)
                 && let Err(error) = start::check(endpoint, at).await
             {
                 tracing::warn!(host = %endpoint.url, %error, "skipping a server of the upstream network");
-                failure = error;
-                continue;
+                return Err(error);
             }
             match ask(Arc::clone(endpoint)).await {
-                Err(error @ UpstreamError::Failed(_)) => failure = error,
-                response => {
+                Err(error @ UpstreamError::Failed(_)) => Err(error),
+                response => Ok((place, response)),
+            }
+        };
+        let (mut unasked, mut running) = (0..endpoints.len(), FuturesUnordered::new());
+        let mut failure = UpstreamError::Failed("it is slow to respond".to_owned());
+        loop {
+            running.extend(unasked.next().map(attempt));
+            match tokio::time::timeout(HEAD_START, running.next()).await {
+                Ok(Some(Ok((place, response)))) => {
                     self.demote(&endpoints[..place], &failure);
                     return response;
                 }
+                Ok(Some(Err(error))) => failure = error,
+                Ok(None) => return Err(failure),
+                Err(_) => {}
             }
         }
-        Err(failure)
     }
 
     /// Moves servers that have failed behind the others, so that they delay one request and not each.
@@ -212,11 +224,11 @@ impl Client {
         let has_failed =
             |endpoint: &Arc<Endpoint>| failed.iter().any(|other| Arc::ptr_eq(other, endpoint));
         self.change(|endpoints| {
-        if endpoints.list.first().is_some_and(has_failed) {
-            tracing::warn!(host = %first.url, %error, "a server of the upstream network has failed; the next one is asked first from now on");
-            endpoints.list.sort_by_key(has_failed);
-        }
-    });
+            if endpoints.list.first().is_some_and(has_failed) {
+                tracing::warn!(host = %first.url, %error, "a server of the upstream network has failed; the next one is asked first from now on");
+                endpoints.list.sort_by_key(has_failed);
+            }
+        });
     }
 
     /// Returns the cache, if it is used for the first server.

@@ -10,6 +10,7 @@
 //! leaves this module.
 
 mod forward;
+mod merge;
 mod recent;
 mod tries;
 
@@ -25,6 +26,7 @@ use super::{
 };
 use alloy::primitives::{B256, Bytes, bytes};
 use futures::{StreamExt as _, future::BoxFuture, stream::FuturesUnordered};
+use merge::OpenRequests;
 use parking_lot::Mutex;
 use praline_replica::upstream::{Portion, UpstreamError};
 use recent::RecentBlock;
@@ -100,6 +102,7 @@ pub(crate) struct Endpoint {
     pace: Arc<Pace>,
     /// Requests that may begin now.
     permits: Arc<Semaphore>,
+    open_requests: Mutex<OpenRequests>,
     /// Calls in a batch.
     batch: Mutex<Portion>,
     /// The largest batch that it has served in full. A smaller one does not fail because of its size.
@@ -114,6 +117,8 @@ pub(crate) struct Endpoint {
     pub(crate) refuses_hashes: AtomicBool,
     /// Whether it has predicted a call with an override of the state.
     pub(crate) knows_overrides: AtomicBool,
+    /// Whether it has `eth_getStorageValues`, once that was tried.
+    pub(crate) reads_many_slots: Mutex<Option<bool>>,
     /// The last fork block that the server was verified to have.
     pub(crate) checked: Mutex<B256>,
     /// The hash of a fork's block, with the blocks up to it that some of its servers may lack.
@@ -141,6 +146,7 @@ impl Endpoint {
             sockets: Arc::default(),
             pace: Arc::default(),
             permits: Arc::new(Semaphore::new(REQUESTS_MAX)),
+            open_requests: Mutex::default(),
             batch: Mutex::new(Portion::new(BATCH_MAX)),
             proven: AtomicUsize::new(0),
             served: AtomicUsize::new(0),
@@ -148,6 +154,7 @@ impl Endpoint {
             knows_hashes: AtomicBool::new(false),
             refuses_hashes: AtomicBool::new(false),
             knows_overrides: AtomicBool::new(false),
+            reads_many_slots: Mutex::default(),
             checked: Mutex::default(),
             recent: Mutex::default(),
         }
@@ -297,7 +304,7 @@ impl Endpoint {
                 let size = (self.batch.lock().size() as usize).min(*most);
                 let (part, rest) = unsent.split_at(size.min(unsent.len()));
                 unsent = rest;
-                sent.push(async move { (part, self.send(calls, part).await) });
+                sent.push(async move { (part, self.send_shared(calls, part).await) });
             }
             let Some((part, replies)) = sent.next().await else {
                 break;
@@ -353,10 +360,10 @@ impl Endpoint {
     }
 
     /// Sends a request as soon as the pace allows it and there is a permit; `None` after a timeout.
-    fn exchange(
+    fn exchange<F: FnOnce() -> bytes::Bytes + Send>(
         &self,
-        body: bytes::Bytes,
-    ) -> impl Future<Output = Option<Result<HttpResponse, TransportError>>> + Send + use<> {
+        body: F,
+    ) -> impl Future<Output = Option<Result<HttpResponse, TransportError>>> + Send + use<F> {
         let (is_websocket, limit) = (self.url.is_websocket(), self.options.timeout);
         let (http, sockets) = (Arc::clone(&self.http), Arc::clone(&self.sockets));
         let permits = Arc::clone(&self.permits);
@@ -368,9 +375,9 @@ impl Endpoint {
             // The semaphore is never closed.
             let _permit = permits.acquire().await;
             let response: BoxFuture<'_, _> = if is_websocket {
-                Box::pin(sockets.send(&http, body))
+                Box::pin(sockets.send(&http, body()))
             } else {
-                Box::pin(http.post(body))
+                Box::pin(http.post(body()))
             };
             tokio::time::timeout(limit, response).await.ok()
         }
@@ -381,7 +388,8 @@ impl Endpoint {
         // A task holds the permit, because a caller that is no longer polled would keep it from other requests. The
         // task is aborted when the `JoinSet` is dropped.
         let mut task = JoinSet::new();
-        task.spawn(self.exchange(body(calls, open)));
+        let body = body(calls, open);
+        task.spawn(self.exchange(move || body));
         let all = match task.join_next().await.and_then(Result::ok).flatten() {
             Some(Ok(response)) => replies(&response, open),
             Some(Err(error)) => Err(error.into()),

@@ -3,6 +3,8 @@
 //! *Invariant.* All values are of one block. Ancestors are read by number, and on some servers the state is too. A list
 //! with such calls also asks for the block's hash, which detects a reorg and another network.
 
+mod many_slots;
+
 use super::{
     fault::{NO_BLOCK, NO_STATE, says},
     rpc::{Endpoint, Need, RpcCall, read},
@@ -11,6 +13,7 @@ use alloy::{
     primitives::{Address, B256, Bytes, KECCAK256_EMPTY, U64, U256, keccak256},
     rpc::types::{AccessListItem, AccessListResult},
 };
+use futures::future::join;
 use praline_chain::{
     ForkPoint,
     facts::{FactKey, Facts},
@@ -156,12 +159,45 @@ async fn facts_at(
     block: &Value,
     keys: &[FactKey],
 ) -> Result<Facts, UpstreamError> {
-    let has_ancestors = keys.iter().any(|key| matches!(key, FactKey::BlockHash(_)));
+    let slots = many_slots::among(keys);
+    if !slots.is_empty() && *endpoint.reads_many_slots.lock() == Some(true) {
+        let mut others = keys.to_vec();
+        others.retain(|key| !matches!(key, FactKey::Slot(..)));
+        let mut calls = many_slots::calls(&slots, block);
+        let count = calls.len();
+        calls.extend(others.iter().flat_map(|key| requests(key, block)));
+        let mut responses = call_at(endpoint, at, block, calls).await?;
+        let facts = to_facts(endpoint, at, &others, responses.split_off(count))?;
+        match many_slots::values(&slots, &responses) {
+            Some(slots) => return Ok(Facts { slots, ..facts }),
+            // Behind a load balancer, only some servers may have the method.
+            None => *endpoint.reads_many_slots.lock() = Some(false),
+        }
+    }
+    let calls = keys.iter().flat_map(|key| requests(key, block)).collect();
+    let (responses, ()) = join(
+        call_at(endpoint, at, block, calls),
+        many_slots::probe(endpoint, &slots, block),
+    )
+    .await;
+    to_facts(endpoint, at, keys, responses?)
+}
+
+/// Sends calls, and checks that those which name blocks by number have read the chain of `at`.
+async fn call_at(
+    endpoint: &Endpoint,
+    at: ForkPoint,
+    block: &Value,
+    calls: Vec<RpcCall>,
+) -> Result<Vec<Box<RawValue>>, UpstreamError> {
+    let has_ancestors = calls
+        .iter()
+        .any(|call| call.method == "eth_getBlockByNumber");
     let is_by_number = has_ancestors || block.is_string();
     // An ancestor is read between two checks, because the network may also return to the block meanwhile.
     let check = requests(&FactKey::BlockHash(at.number), block).pop();
     let mut all = Vec::from_iter(check.clone().filter(|_| has_ancestors));
-    all.extend(keys.iter().flat_map(|key| requests(key, block)));
+    all.extend(calls);
     all.extend(check.filter(|_| is_by_number));
     let mut responses = endpoint.call_all(&all).await?;
     if is_by_number && let Some(block) = responses.pop() {
@@ -170,6 +206,16 @@ async fn facts_at(
     if has_ancestors && !responses.is_empty() {
         check_block(endpoint, at, &responses.remove(0))?;
     }
+    Ok(responses)
+}
+
+/// Reads the responses to the [`requests`] of `keys`.
+fn to_facts(
+    endpoint: &Endpoint,
+    at: ForkPoint,
+    keys: &[FactKey],
+    responses: Vec<Box<RawValue>>,
+) -> Result<Facts, UpstreamError> {
     let mut responses = responses.into_iter();
     let mut facts = Facts {
         block: at.hash,

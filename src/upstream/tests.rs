@@ -4,6 +4,7 @@ mod ancestors;
 mod headers;
 mod limits;
 mod providers;
+mod sharing;
 mod transport;
 mod urls;
 
@@ -218,6 +219,31 @@ async fn a_block_that_was_reorganised_is_not_read() {
 }
 
 #[tokio::test]
+async fn a_server_that_hangs_loses_its_place_before_its_request_times_out() {
+    let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let (good, _) = server(Arc::new(|_, request: &Value| {
+        (200, slots(request, |_| None))
+    }))
+    .await;
+    let urls = vec![
+        format!("http://{}", silent.local_addr().unwrap())
+            .parse()
+            .unwrap(),
+        good.endpoints().unwrap()[0].url.clone(),
+    ];
+    let client = Client::new(
+        urls,
+        Options {
+            timeout: Duration::from_hours(1),
+            ..good.options.clone()
+        },
+    );
+    let values = tokio::time::timeout(Duration::from_mins(1), read(&client, 2)).await;
+    assert_eq!(values.unwrap().unwrap(), [1, 2]);
+    assert_eq!(client.host(), good.host());
+}
+
+#[tokio::test]
 async fn a_second_server_replaces_one_that_fails() {
     let (bad, _) = server(Arc::new(|_, _: &Value| (500, String::new()))).await;
     let (good, seen) = server(Arc::new(|_, request: &Value| {
@@ -328,7 +354,7 @@ async fn read_values_are_cached_for_later_runs() {
     drop(seen);
     // A chain on this machine is left out, unless the user names a directory.
     let client = client_with(CacheUse::OfRemotes(path));
-    assert!(client.cache(&client.endpoints().unwrap()[0]).is_none());
+    assert!(client.cache().is_none());
 }
 
 #[tokio::test]

@@ -95,6 +95,10 @@ impl Cluster {
                 "--fork-offline",
                 "it needs `--fork-facts FILE`; a run without `--fork-offline` writes that file",
             ),
+            (Some(_), false) => (
+                "--fork-facts",
+                "the file does not exist; add `--fork-url` to create it",
+            ),
             _ if fork.target.block.is_some() => ("--fork-block-number", no_url),
             _ if fork.target.transaction.is_some() => ("--fork-transaction-hash", no_url),
             _ => return Ok(()),

@@ -19,7 +19,7 @@ pub use portion::Portion;
 pub enum UpstreamError {
     /// No member has a URL.
     #[error(
-        "no member of this cluster has a URL of the live network; set one with `--fork-url` or `anvil_setRpcUrl`, or for a named chain with `--networks`"
+        "no member of this cluster has a URL of the live network; set one with `--fork-url` or `anvil_setRpcUrl`, or for a named chain with `--networks`; with `--fork-offline`, only the values in the facts file can be read"
     )]
     NoUrl,
     /// The upstream node did not respond, or its response is not valid.

@@ -72,7 +72,9 @@ async fn run_on_fork(method: &Method, call: Call, params: Option<&str>) -> RpcRe
             return Ok(response);
         }
     }
-    let hint = params.filter(|_| is_short).and_then(called);
+    let hint = params
+        .filter(|_| is_short)
+        .and_then(|params| called(params, 2));
     with_facts(&call, hint, |call| method.call(call, params)).await
 }
 
@@ -86,11 +88,18 @@ fn earliest(view: &praline_chain::view::View) -> u64 {
     }
 }
 
-/// Returns the first parameter if it is a call object, with `to`, `data` or `input`.
-fn called(params: &str) -> Option<String> {
+/// Returns the first parameter if it is a call object, with `to`, `data` or `input`, or the first call of a simulation.
+/// `depth`: the number of lists that may still be nested in this one.
+fn called(params: &str, depth: u8) -> Option<String> {
     let list: Vec<&RawValue> = serde_json::from_str(params).ok()?;
     let first = list.first()?.get();
     let fields: HashMap<&str, &RawValue> = serde_json::from_str(first).ok()?;
+    if let Some(inner) = fields
+        .get("blockStateCalls")
+        .or_else(|| fields.get("calls"))
+    {
+        return called(inner.get(), depth.checked_sub(1)?);
+    }
     let is_call = ["to", "data", "input"]
         .iter()
         .any(|key| fields.contains_key(*key));

@@ -19,6 +19,8 @@ pub struct FoundryConfig {
     files: Vec<Table>,
     profile: String,
     variables: HashMap<String, String>,
+    /// The table in `FOUNDRY_RPC_ENDPOINTS`, which comes before those of the files.
+    endpoints: Option<Value>,
     problem: Option<String>,
 }
 
@@ -54,6 +56,7 @@ impl FoundryConfig {
             files: Vec::new(),
             profile: DEFAULT_PROFILE.to_owned(),
             variables: HashMap::new(),
+            endpoints: None,
             problem: None,
         };
         // As in Foundry, the first value of a variable counts.
@@ -61,6 +64,14 @@ impl FoundryConfig {
             config.variables.entry(name).or_insert(value);
         }
         config.add_file(path);
+        if let Some(text) = config.variable("FOUNDRY_RPC_ENDPOINTS") {
+            config.endpoints = text.parse().ok().filter(Value::is_table);
+            if config.endpoints.is_none() {
+                config.problem = Some(
+                    r#"FOUNDRY_RPC_ENDPOINTS must be a table such as {name = "URL"}"#.to_owned(),
+                );
+            }
+        }
         if let Some(profile) = config.variable("FOUNDRY_PROFILE") {
             config.profile = profile;
         }
@@ -119,7 +130,9 @@ impl FoundryConfig {
         const KEY: &str = "rpc_endpoints";
         let outside = self.files.iter().filter_map(|file| file.get(KEY));
         let tables = self
-            .values(KEY)
+            .endpoints
+            .iter()
+            .chain(self.values(KEY))
             .chain(self.values("rpc-endpoints"))
             .chain(outside)
             .filter_map(Value::as_table);

@@ -20,8 +20,8 @@ const FILES_MAX: usize = 4;
 const FILE_BYTES_MAX: u64 = 4 << 20;
 /// The number of keys that may be fetched before any has proved useful.
 const FIRST_CREDIT: usize = 32;
-/// The most keys that are added to a request.
-const REQUEST_KEYS_MAX: usize = 256;
+/// The most keys that are added to a request. A call that needs few values should not wait for many.
+const REQUEST_KEYS_MAX: usize = 48;
 
 /// The slots that earlier runs have read.
 #[derive(Debug)]

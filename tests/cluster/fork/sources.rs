@@ -16,6 +16,7 @@ async fn flags_of_a_fork_need_a_source() {
     for (flag, advice) in [
         ("--fork-offline", "--fork-facts"),
         ("--fork-block-number=2", "--fork-url"),
+        ("--fork-facts=missing.json", "--fork-url"),
         ("--fork-url=live", "foundry.toml:2"),
         ("--chains=live", "foundry.toml:2"),
     ] {
@@ -61,6 +62,24 @@ async fn an_offline_fork_has_a_fee_history() {
         stop(fork).await;
     }
     assert_eq!(next_fees[..2], next_fees[2..]);
+}
+
+#[tokio::test]
+async fn a_variable_overrides_the_endpoints_of_the_file() {
+    let dir = tempfile::tempdir().unwrap();
+    let (_network, port) = start_upstream(dir.path()).await;
+    fs::write(
+        dir.path().join("foundry.toml"),
+        "[rpc_endpoints]\nlive = '${UNSET}'",
+    )
+    .unwrap();
+    let variable = format!(r#"FOUNDRY_RPC_ENDPOINTS='{{live="127.0.0.1:{port}"}}'"#);
+    fs::write(dir.path().join(".env"), variable).unwrap();
+    let (_fork, port) = program(dir.path(), "1", &["--ephemeral", "--fork-url=live"]).await;
+    assert_eq!(
+        Chain::at(port).await.slot(CONTRACTS[0], "0x1").await,
+        word(1001)
+    );
 }
 
 #[tokio::test]

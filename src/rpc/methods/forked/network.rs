@@ -44,7 +44,7 @@ pub(crate) async fn with_facts<T, F: Future<Output = Result<T, RpcError>>>(
         let round = speculation.next_round(&keys).ok_or_else(|| RpcError::server(format!(
             "the call needs more new accounts and slots of the live network, and one call may fetch {limit}; split it \
              into smaller calls"
-)))?;
+        )))?;
         last = keys;
         let _turn = call.upstream_turn().await;
         call.backend.fetch_facts(round, hint.clone()).await?;

@@ -117,7 +117,8 @@ async fn reads_are_predicted_where_the_prediction_costs_fees() {
     let call = json!([{"from": FIRST, "to": CONTRACTS[0]}]);
     let sum = Chain::at(network_port).await.sum().await;
     assert_eq!(Chain::at(port).await.call("eth_call", call).await, sum);
-    assert_eq!(proxy.seen().len(), 3);
+    // One request finds out whether the provider has `eth_getStorageValues`.
+    assert_eq!(proxy.seen().len(), 3 + 1);
     stop(forked).await;
     stop(network).await;
 }

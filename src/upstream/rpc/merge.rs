@@ -1,0 +1,110 @@
+//! Lets the calls of several clients share a request while they would all wait for a free connection.
+//!
+//! *Invariant.* A shared request only ever brings results. A call without one is sent again by its own client, so the
+//! retries and the batch size never depend on the calls of others.
+
+use super::{Endpoint, REQUESTS_MAX, RpcCall};
+use crate::batch::{Reply, body, replies};
+use futures::future::{BoxFuture, FutureExt as _, Shared};
+use parking_lot::Mutex;
+use std::{
+    ops::Range,
+    sync::{Arc, Weak},
+};
+use tokio::task::JoinSet;
+
+/// The requests that calls may still join. Predictions are slow, so they have their own.
+#[derive(Debug, Default)]
+pub(super) struct OpenRequests {
+    reads: Weak<SharedRequest>,
+    predictions: Weak<SharedRequest>,
+}
+
+/// A request that is cancelled when its last client leaves.
+struct SharedRequest {
+    queue: Arc<Mutex<Queue>>,
+    replies: Shared<BoxFuture<'static, Option<Arc<[Reply]>>>>,
+}
+
+struct Queue {
+    calls: Vec<RpcCall>,
+    is_sent: bool,
+}
+
+impl Queue {
+    fn ids(&self) -> Vec<usize> {
+        (0..self.calls.len()).collect()
+    }
+}
+
+impl Endpoint {
+    /// Does what [`Self::send`] does, in a request with other clients' calls if all connections are busy.
+    pub(super) async fn send_shared(&self, calls: &[RpcCall], open: &[usize]) -> Vec<Reply> {
+        // Each request holds a handle to the permits from its creation on.
+        let is_busy = Arc::strong_count(&self.permits) > REQUESTS_MAX;
+        let size = self.batch.lock().size() as usize;
+        if is_busy && open.len() <= size / 2 {
+            let own: Vec<_> = open.iter().map(|at| calls[*at].clone()).collect();
+            let is_prediction = own.iter().all(|call| call.method == "eth_createAccessList");
+            let (request, range) = self.join_request(own, is_prediction, size);
+            if let Some(all) = request.replies.clone().await {
+                let own = &all[range];
+                // Many predictions fail, and none is needed.
+                if is_prediction || own.iter().all(Result::is_ok) {
+                    return own.to_vec();
+                }
+            }
+        }
+        self.send(calls, open).await
+    }
+
+    /// Adds calls to a request of up to `size` calls, and returns their places in it.
+    fn join_request(
+        &self,
+        calls: Vec<RpcCall>,
+        is_prediction: bool,
+        size: usize,
+    ) -> (Arc<SharedRequest>, Range<usize>) {
+        let mut open = self.open_requests.lock();
+        let newest = if is_prediction {
+            &mut open.predictions
+        } else {
+            &mut open.reads
+        };
+        if let Some(request) = newest.upgrade() {
+            let mut queue = request.queue.lock();
+            let places = queue.calls.len()..queue.calls.len() + calls.len();
+            if !queue.is_sent && places.end <= size {
+                queue.calls.extend(calls);
+                return (Arc::clone(&request), places);
+            }
+        }
+        let places = 0..calls.len();
+        let request = Arc::new(self.begin_request(calls));
+        *newest = Arc::downgrade(&request);
+        (request, places)
+    }
+
+    fn begin_request(&self, calls: Vec<RpcCall>) -> SharedRequest {
+        let queue = Arc::new(Mutex::new(Queue {
+            calls,
+            is_sent: false,
+        }));
+        let (to_send, sent) = (Arc::clone(&queue), Arc::clone(&queue));
+        let mut task = JoinSet::new();
+        task.spawn(self.exchange(move || {
+            let mut queue = to_send.lock();
+            queue.is_sent = true;
+            body(&queue.calls, &queue.ids())
+        }));
+        let replies = async move {
+            let response = task.join_next().await?.ok()??.ok()?;
+            let ids = sent.lock().ids();
+            replies(&response, &ids).ok().map(Arc::from)
+        };
+        SharedRequest {
+            queue,
+            replies: replies.boxed().shared(),
+        }
+    }
+}
