@@ -246,6 +246,11 @@ if grep -qs 'panicked at' "$log"/*.cargo; then
     echo "=== why Rust tests failed"
     grep -h -A8 'panicked at' "$log"/*.cargo | cut -c1-300 | head -80
 fi
+if grep -qs '^ *FLAKY ' "$log"/*.cargo; then
+    echo
+    echo "=== flaky tests, which passed at the second attempt"
+    grep -h '^ *FLAKY ' "$log"/*.cargo
+fi
 if [[ -s $PRALINE_SKIPS ]]; then
     echo
     echo "=== why tests were skipped"

@@ -39,6 +39,16 @@ impl Default for Options {
     }
 }
 
+impl Options {
+    /// Returns the options for a test of elections, which keeps the product's election timeouts.
+    pub(crate) fn for_elections() -> Self {
+        Self {
+            cluster: "write_timeout_ms = 30000",
+            ..Self::default()
+        }
+    }
+}
+
 /// A node of the config, with or without a running process.
 #[derive(Debug)]
 pub(crate) struct Node {
@@ -52,7 +62,7 @@ pub(crate) struct Node {
     program: Option<Program>,
     /// A program that starts the node's program, and additional flags for the node.
     through: (Vec<String>, Vec<String>),
-    idle: Mutex<Vec<Connection>>,
+    idle: Mutex<Vec<(Connection, Instant)>>,
 }
 
 /// Nodes that share a config. Dropping it ends their processes.
@@ -75,11 +85,16 @@ pub(crate) fn identity(number: u8) -> (String, String) {
 
 /// Returns the text of a config.
 pub(crate) fn config(options: &Options, first_port: u16) -> String {
-    // On a busy machine also steps without a time limit of their own can exceed the default.
+    // On a busy machine, the product's timeouts fail writes and depose leaders. A test with its own limit for writes
+    // expects the product's elections within it.
     let patient = match options.cluster {
-        "" => "write_timeout_ms = 30000",
         own if own.contains("write_timeout_ms") => "",
-        _ => "write_timeout_ms = 30000\n",
+        own if own.contains("election_timeout") || options.nodes == 1 => {
+            "write_timeout_ms = 30000\n"
+        }
+        _ => {
+            "write_timeout_ms = 30000\nelection_timeout_min_ms = 1500\nelection_timeout_max_ms = 2000\n"
+        }
     };
     let mut text = format!(
         "[cluster]\n{patient}{}\n[chain]\nchain_id = 31337\n[accounts]\ncount = 10\nbalance_ether = 10000\n[storage]\n{}\n",
@@ -465,15 +480,16 @@ impl Node {
     pub(crate) async fn call(&self, method: &str, params: Value) -> Result<Value, CallError> {
         let idle = self.idle.lock().expect("no panic while locked").pop();
         let mut connection = match idle {
-            Some(connection) => connection,
-            None => Connection::open(self.rpc).await?,
+            // A node closes a connection that has been idle for long.
+            Some((connection, since)) if since.elapsed().as_secs() < 20 => connection,
+            _ => Connection::open(self.rpc).await?,
         };
         let response = connection.call(method, params).await;
         if !matches!(response, Err(CallError::Connection(_))) {
             self.idle
                 .lock()
                 .expect("no panic while locked")
-                .push(connection);
+                .push((connection, Instant::now()));
         }
         response
     }

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 #[tokio::test]
 async fn the_leader_is_killed_under_load() {
-    let mut cluster = Cluster::three().await;
+    let mut cluster = Cluster::start(&Options::for_elections()).await;
     let load = Load::start(&cluster, 24).await;
     load.more(300).await;
     let leader = cluster.leader().await;
@@ -29,7 +29,7 @@ async fn the_leader_is_killed_under_load() {
 
 #[tokio::test]
 async fn one_leader_after_the_other_is_killed_under_load() {
-    let mut cluster = Cluster::three().await;
+    let mut cluster = Cluster::start(&Options::for_elections()).await;
     let load = Load::start(&cluster, 12).await;
     for _ in 0..3 {
         load.more(100).await;
@@ -49,7 +49,7 @@ async fn one_leader_after_the_other_is_killed_under_load() {
 #[ignore = "minutes; `cargo test --test cluster fifty_leaders -- --ignored --nocapture`"]
 async fn fifty_leaders_are_killed_under_load() {
     const KILLS: usize = 50;
-    let mut cluster = Cluster::three().await;
+    let mut cluster = Cluster::start(&Options::for_elections()).await;
     let load = Load::start(&cluster, 8).await;
     let (mut kills, mut returns) = (Vec::new(), Vec::new());
     for _ in 0..KILLS {
@@ -89,7 +89,7 @@ async fn fifty_leaders_are_killed_under_load() {
 #[ignore = "minutes; `cargo test --release --test cluster away_for_ten -- --ignored --nocapture`"]
 async fn a_member_away_for_ten_thousand_entries_catches_up_soon() {
     const ROUNDS: usize = 9;
-    let mut cluster = Cluster::three().await;
+    let mut cluster = Cluster::start(&Options::for_elections()).await;
     let load = Load::start(&cluster, 8).await;
     let mut returns = Vec::new();
     for _ in 0..ROUNDS {
@@ -120,7 +120,7 @@ async fn a_member_away_for_ten_thousand_entries_catches_up_soon() {
 
 #[tokio::test]
 async fn a_follower_is_killed_under_load() {
-    let mut cluster = Cluster::three().await;
+    let mut cluster = Cluster::start(&Options::for_elections()).await;
     let load = Load::start(&cluster, 24).await;
     load.more(300).await;
     let follower = cluster.follower().await;
@@ -135,7 +135,7 @@ async fn a_follower_is_killed_under_load() {
 
 #[tokio::test]
 async fn all_nodes_are_killed_under_load_and_come_back_from_disk() {
-    let mut cluster = Cluster::three().await;
+    let mut cluster = Cluster::start(&Options::for_elections()).await;
     let load = Load::start(&cluster, 24).await;
     load.more(600).await;
     for node in &cluster.nodes {
@@ -162,7 +162,7 @@ async fn all_nodes_are_killed_under_load_and_come_back_from_disk() {
 
 #[tokio::test]
 async fn with_the_leader_killed_a_write_to_a_survivor_succeeds_once_within_the_bound() {
-    let mut cluster = Cluster::three().await;
+    let mut cluster = Cluster::start(&Options::for_elections()).await;
     for round in 1..=3_u64 {
         let leader = cluster.leader().await;
         let survivor = (leader + 1) % 3;
@@ -197,7 +197,7 @@ async fn with_the_leader_killed_a_write_to_a_survivor_succeeds_once_within_the_b
 
 #[tokio::test]
 async fn a_stopped_leader_does_not_respond_for_the_cluster_when_it_wakes() {
-    let mut cluster = Cluster::three().await;
+    let mut cluster = Cluster::start(&Options::for_elections()).await;
     let leader = cluster.leader().await;
     let survivor = (leader + 1) % 3;
     let to = "0x00000000000000000000000000000000000577ab";
@@ -218,7 +218,7 @@ async fn a_stopped_leader_does_not_respond_for_the_cluster_when_it_wakes() {
 /// A leader that then built on a replaced chain would never commit another write.
 #[tokio::test]
 async fn a_machine_that_stands_still_again_and_again_refuses_nothing() {
-    let mut cluster = Cluster::three().await;
+    let mut cluster = Cluster::start(&Options::for_elections()).await;
     let load = Load::start(&cluster, 16).await;
     for _ in 0..8 {
         for node in &mut cluster.nodes {
@@ -240,7 +240,7 @@ async fn a_machine_that_stands_still_again_and_again_refuses_nothing() {
 async fn a_node_that_was_away_for_long_gets_a_snapshot() {
     let options = Options {
         storage: "snapshot_interval_entries = 50",
-        ..Options::default()
+        ..Options::for_elections()
     };
     let mut cluster = Cluster::start(&options).await;
     let away = cluster.follower().await;
@@ -287,7 +287,7 @@ async fn a_node_that_was_away_for_long_gets_a_snapshot() {
 async fn a_cluster_restarts_from_snapshots_of_its_log() {
     let options = Options {
         storage: "snapshot_interval_entries = 20",
-        ..Options::default()
+        ..Options::for_elections()
     };
     let mut cluster = Cluster::start(&options).await;
     let load = Load::start(&cluster, 6).await;
@@ -311,7 +311,7 @@ async fn a_cluster_restarts_from_snapshots_of_its_log() {
 async fn a_single_node_keeps_its_chain_over_kills() {
     let mut cluster = Cluster::start(&Options {
         nodes: 1,
-        ..Options::default()
+        ..Options::for_elections()
     })
     .await;
     let load = Load::start(&cluster, 4).await;

@@ -195,17 +195,17 @@ async fn wrong_configs_name_file_line_and_key() {
         (
             "an unknown key",
             good.replace("chain_id = 31337", "chian_id = 1"),
-            &["wrong.toml:4", "chian_id"],
+            &["wrong.toml:7", "chian_id"],
         ),
         (
             "broken TOML",
             good.replace("[chain]", "[chain"),
-            &["wrong.toml:3"],
+            &["wrong.toml:6"],
         ),
         (
             "a value of the wrong type",
             good.replace("chain_id = 31337", "chain_id = \"one\""),
-            &["wrong.toml:4", "chain_id"],
+            &["wrong.toml:7", "chain_id"],
         ),
         (
             "a broken key",

@@ -75,7 +75,7 @@ async fn endurance_under_kills_halts_wipes_and_partitions() {
     let limit = Duration::from_secs(number("PRALINE_LOAD_SECONDS", SECONDS));
     let seed = number("PRALINE_LOAD_SEED", u64::from(std::process::id()));
     eprintln!("{limit:?} under faults, seed {seed}");
-    let mut cluster = Cluster::planned(&Options::default());
+    let mut cluster = Cluster::planned(&Options::for_elections());
     for place in 0..cluster.nodes.len() {
         strikes::restart(&mut cluster, place).await;
     }

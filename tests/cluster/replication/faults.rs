@@ -241,7 +241,7 @@ async fn rpc_faults_are_injected_and_can_be_cleared_through_the_faulty_node() {
 
 #[tokio::test]
 async fn without_the_flag_the_commands_are_refused() {
-    let mut cluster = Cluster::planned(&Options::default());
+    let mut cluster = Cluster::planned(&Options::for_elections());
     cluster.nodes[0].launch_with(&["--allow-faults"]);
     cluster.nodes[1].launch_with(&["--no-cheats"]);
     cluster.nodes[2].launch();

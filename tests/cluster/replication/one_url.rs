@@ -16,7 +16,7 @@ const PROXY: &str = "X-Forwarded-For: 203.0.113.7\r\n";
 async fn start(storage: &'static str, flags: &[&str]) -> Cluster {
     let mut cluster = Cluster::planned(&Options {
         storage,
-        ..Options::default()
+        ..Options::for_elections()
     });
     cluster
         .nodes
