@@ -72,9 +72,27 @@ test('vitest with a running node keeps the chain of the failed test alone', asyn
   replaceIn(join(project, 'token.test.mjs'), /toBe\(1000n\)/, 'toBe(index === 3 ? 0n : 1000n)');
   const { output } = await run(project, process.execPath, VITEST, { RPC_URL: url });
   assert.match(output, /1 failed \| 7 passed/);
+  assert.match(output, /praline: using the node at RPC_URL/);
   assert.equal(await rpc(/stays at (\S+)/.exec(output)[1], 'eth_blockNumber'), '0x2');
   assert.equal(await rpc(url, 'eth_blockNumber'), '0x1');
   assert.equal((await rpc(url, 'branch_list')).length, 1);
+});
+
+test('vitest leaves another client at RPC_URL alone, and says so', async (t) => {
+  const methods = [];
+  const other = createServer(async (request, response) => {
+    methods.push((await json(request)).method);
+    response.end('{"jsonrpc":"2.0","id":1,"result":"anvil/v1.7.1"}');
+  });
+  await once(other.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => other.close().closeAllConnections());
+  const project = projectOf(t, 'docs/viem.md');
+  replaceIn(join(project, 'token.test.mjs'), /toBe\(1000n\)/, 'toBe(index === 3 ? 0n : 1000n)');
+  const { output } = await run(project, process.execPath, VITEST, { RPC_URL: `http://127.0.0.1:${other.address().port}/API-KEY` });
+  assert.match(output, /1 failed \| 7 passed/);
+  assert.match(output, /no Praline answers at RPC_URL/);
+  assert.doesNotMatch(output, /API-KEY|stays at/);
+  assert.deepEqual(methods, ['web3_clientVersion']);
 });
 
 test('vitest explains a failed test by its own chain, also with the node for debugging', async (t) => {

@@ -14,7 +14,7 @@ function server(options) {
 }
 
 function provider(options) {
-  const chain = new Chain(options);
+  const chain = new Chain(options, { isPrivate: true });
   const made = new Provider({
     start: () => chain.start(),
     stop: () => chain.stop(),

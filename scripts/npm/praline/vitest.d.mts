@@ -11,8 +11,8 @@ export interface TestNode {
 }
 
 /**
- * For vitest's `globalSetup`: starts a node with the program's own defaults and these flags. If the variable `RPC_URL` names
- * a running node, it takes that one.
+ * For vitest's `globalSetup`: starts a private node with the program's own defaults and these flags. If a Praline answers at the
+ * environment variable `RPC_URL`, it uses that node instead, and says so.
  */
 export function startNode(options?: ChainsOptions & { flags?: string[] }): Promise<TestNode>;
 
@@ -24,7 +24,12 @@ export function branchFixture<Client>(
   connect: (url: string) => Client | Promise<Client>,
 ): (context: { task: { result?: { errors?: { message: string }[] } } }, use: (client: Client) => Promise<void>) => Promise<void>;
 
-/** As `branchFixture`, for all chains of the node at one moment: what `connect` makes of each branch, by the name of its chain. */
+/**
+ * As `branchFixture`, for several chains at one moment: what `connect` makes of each branch, by the name of its chain.
+ * The main chain is copied with the chains in `names`. The default is all chains of the run's own node. With `RPC_URL`, it is the
+ * `chains` of `startNode`, or else the chains that the node was started with.
+ */
 export function chainsFixture<Client>(
   connect: (url: string, name: string) => Client | Promise<Client>,
+  names?: (string | number)[],
 ): ReturnType<typeof branchFixture<Record<string, Client>>>;

@@ -9,6 +9,7 @@ const { configText, makeKeys, recall, remember } = require('./config.cjs');
 const { defaultsBeside, flagValue, isGanache } = require('./defaults.cjs');
 const { NodeProcess, makeFolder, removeFolder } = require('./node-process.cjs');
 const { OptionError, readOptions } = require('./options.cjs');
+const { privatePath, splitSecrets } = require('./secrets.cjs');
 
 /** ganache's groups from `group.name` → value. */
 function nested(flat) {
@@ -69,9 +70,10 @@ async function applyToAccounts(address, accounts, { coinbase }) {
 }
 
 class Chain {
-  constructor(options) {
+  constructor(options, { isPrivate = false } = {}) {
     this.read = readOptions(options, { defaults: defaultsBeside });
     if (this.read.flat.has('cluster.nodes')) throw new Error('praline: `cluster.nodes` is for `cluster(options)`');
+    this.path = isPrivate ? privatePath(this.read.flags) : '';
     this.process = undefined;
     /** Whether the node keeps this program running: a server does, a provider does not. */
     this.keepsRunning = false;
@@ -92,7 +94,8 @@ class Chain {
     const { local, config, flags, accounts } = this.read;
     const memory = recall(local.dbPath);
     this.keys = memory.keys ?? makeKeys(1);
-    const hasPhrase = config.accounts?.mnemonic !== undefined || flags.includes('--seed') || accounts.length > 0;
+    const hasSecretFlag = Object.keys(splitSecrets(flags).variables).some((name) => /ACCOUNT|MNEMONIC|SEED/.test(name));
+    const hasPhrase = config.accounts?.mnemonic !== undefined || hasSecretFlag || accounts.length > 0;
     if (!hasPhrase && memory.mnemonic) (config.accounts ??= {}).mnemonic = memory.mnemonic;
     this.folder = makeFolder();
     const file = join(this.folder, 'config.toml');
@@ -105,7 +108,7 @@ class Chain {
     const env = !hasPhrase && !memory.mnemonic && isGanache(flags) ? { PRALINE_MNEMONIC_RANDOM: '12' } : {};
     const logger = local.logger ?? console;
     const onLine = local.quiet ? () => {} : (line) => logger.log(line);
-    this.process = new NodeProcess(args, { cwd: process.cwd(), env, onLine, accountsFile: join(this.folder, 'accounts.json') });
+    this.process = new NodeProcess(args, { cwd: process.cwd(), env, onLine, path: this.path, accountsFile: join(this.folder, 'accounts.json') });
     return this.process.started;
   }
 

@@ -26,7 +26,7 @@ class NamedChain extends Provider {
 /** @type {(parent: Provider, name: string) => Promise<NamedChain>} */
 async function findChain(parent, name) {
   const listed = await parent.request({ method: 'chain_list' });
-  const [address] = (await /** @type {any} */ (parent)._start()).split('/');
+  const [address] = (await /** @type {any} */ (parent)._start()).split(/\/(?:chain|branch)\//);
   const all = [{ name: 'main', url: `http://${address}` }, ...listed];
   const found = all.find((chain) => chain.name === String(name));
   if (!found) throw new Error(`praline: there is no chain \`${name}\`, only ${all.map((chain) => chain.name).join(', ')}`);

@@ -10,6 +10,7 @@ const { mkdtempSync, readFileSync, rmSync } = require('node:fs');
 const { tmpdir } = require('node:os');
 const { join } = require('node:path');
 const { binary } = require('./binary.cjs');
+const { splitSecrets } = require('./secrets.cjs');
 
 /** The time after which a process that does not stop is killed. */
 const STOP_LIMIT_MS = 5000;
@@ -58,17 +59,19 @@ class NodeProcess {
    * @param {Record<string, string>} [options.env]
    * @param {(line: string) => void} [options.onLine] called for each line that is printed after the node listens
    * @param {string} [options.accountsFile] where the node writes its accounts, before it listens
+   * @param {string} [options.path] the only path that the node serves; it becomes a part of the address
    */
-  constructor(args, { cwd, env, onLine = () => {}, accountsFile } = {}) {
+  constructor(args, { cwd, env, onLine = () => {}, accountsFile, path = '' } = {}) {
     this.accountsFile = accountsFile;
     this.isStopping = false;
     this.dumps = args.some((word) => /^--(state|dump-state|fork-facts|coverage|gas-report)(=|$)/.test(word));
-    const arguments_ = accountsFile ? [...args, '--config-out', accountsFile] : args;
+    const { args: arguments_, variables } = splitSecrets(accountsFile ? [...args, '--config-out', accountsFile] : args);
+    if (path) variables.PRALINE_RPC_ENDPOINT = path;
     const environment = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('PRALINE_')));
     this.child = spawn(binary(), [...arguments_, '--color', 'never'], {
       cwd,
       stdio: ['pipe', 'pipe', 'pipe'],
-      env: { ...environment, ...env, PRALINE_EXIT_WITH_STDIN: 'true' },
+      env: { ...environment, ...env, ...variables, PRALINE_EXIT_WITH_STDIN: 'true' },
     });
     running.add(this.child);
     this.child.stdin.on('error', () => {});
@@ -96,7 +99,7 @@ class NodeProcess {
         rest = lines.pop();
         for (const line of lines) {
           if (address !== undefined) onLine(line);
-          else if ((address = /^Listening on (\S+)/.exec(line)?.[1]) !== undefined) resolve(address);
+          else if ((address = /^Listening on (\S+)/.exec(line)?.[1]) !== undefined) resolve(address + path);
         }
       });
       this.ended.then(({ code, signal, errors: said }) => {

@@ -117,7 +117,7 @@ class Provider extends Emitter {
       socket.once('open', resolve);
       socket.once('error', (error) => {
         reject(
-          new ProviderRpcError({ code: DISCONNECTED, message: `no connection to the node at ${address}: ${error.message}` }),
+          new ProviderRpcError({ code: DISCONNECTED, message: `no connection to the node at ${address.replace(/\/secret\/\w+/, '')}: ${error.message}` }),
         );
       });
     });
