@@ -2,6 +2,8 @@
 // rest with it (npm leaves out optional packages that are not for the Node it runs on, and Hardhat needs one of them).
 // `npm ci` refuses where the registry lacks an optional package that the lock file lacks too, even one for another machine:
 // take versions whose packages for all machines are to be had.
+//
+//   node tests/projects/install.mjs [FOLDER…]      with folders, installs those instead of the usual ones
 
 import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
@@ -13,5 +15,5 @@ const install = `${here}../../scripts/npm_install.sh`;
 
 if (Number(process.versions.node.split('.')[0]) < 22) execFileSync(install, [`${here}node`], { stdio: 'inherit' });
 const PATH = `${dirname(node22())}${delimiter}${process.env.PATH}`;
-for (const folder of [here, `${here}hardhat2`, `${here}coverage/sets/npm`])
-  execFileSync(install, [folder], { stdio: 'inherit', env: { ...process.env, PATH } });
+for (const folder of process.argv.length > 2 ? process.argv.slice(2) : ['', 'hardhat2', 'coverage/sets/npm'])
+  execFileSync(install, [here + folder], { stdio: 'inherit', env: { ...process.env, PATH } });

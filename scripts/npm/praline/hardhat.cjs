@@ -3,56 +3,57 @@
 'use strict';
 
 const { HardhatChain } = require('./lib/hardhat/chain.cjs');
+const { decodeLogs, replaceNetwork } = require('./lib/hardhat/internals2.cjs');
 const { isOff, readPluginOptions } = require('./lib/hardhat/options.cjs');
 const { FLAGS, withReports } = require('./lib/hardhat/reports.cjs');
+const { checkVersion, isBefore } = require('./lib/hardhat/version.cjs');
 
 /** @type {(path: string) => any} */
 const hardhat = (path) => require(`hardhat/${path}`);
 
-if (!hardhat('package.json').version.startsWith('2.')) {
-  throw new Error('praline: with Hardhat 3, `import` the plugin and add it to `plugins`');
-}
-
-const { extendEnvironment, task } = hardhat('config');
-const construction = hardhat('internal/core/providers/construction');
-const { createProvider } = construction;
-
-/** @type {any} */
-let hre;
-extendEnvironment((/** @type {any} */ environment) => (hre = environment));
-
-/** Hardhat reports any error of another class as a bug. */
-function options() {
+/**
+ * Runs a check. Hardhat 2 reports an error of any other class as a bug.
+ * @type {<T>(check: () => T) => T}
+ */
+function withPluginErrors(check) {
   try {
-    return readPluginOptions(hre.userConfig.praline);
+    return check();
   } catch (/** @type {any} */ error) {
-    throw new (hardhat('plugins').HardhatPluginError)('praline-node', error.message, error);
+    throw isBefore('3') ? new (hardhat('plugins').HardhatPluginError)('praline-node', error.message, error) : error;
   }
 }
 
+withPluginErrors(() => checkVersion(2));
+
+const { extendConfig, extendEnvironment, task } = hardhat('config');
+
+/** @type {{config: any, userConfig: any}} */
+let loaded;
+/** @type {any} Still missing if an earlier plugin starts the provider in its own `extendEnvironment`. */
+let hre;
+
 const project = () => ({
-  root: hre.config.paths.root,
-  ...options(),
+  paths: loaded.config.paths,
+  ...withPluginErrors(() => readPluginOptions(loaded.userConfig.praline)),
   failure: { name: 'Error', code: undefined },
-  decodeLogs: async (/** @type {Buffer[]} */ inputs) =>
-    hardhat('internal/hardhat-network/stack-traces/consoleLogger').ConsoleLogger.getDecodedLogs(inputs),
+  decodeLogs,
 });
 
-// `extendProvider` would start Hardhat's own network too, and ask for fees before each transaction.
-/** @type {(config: any, name: string, artifacts: unknown, extenders?: Function[]) => Promise<unknown>} */
-construction.createProvider = async (config, name, artifacts, extenders = []) => {
-  // solidity-coverage listens to the steps of Hardhat's own EVM.
-  if (name !== 'hardhat' || isOff() || hre.__SOLIDITY_COVERAGE_RUNNING) return createProvider(config, name, artifacts, extenders);
-  const network = config.networks.hardhat;
-  const hasHardforkHistory = hre.userConfig.networks?.hardhat?.chains !== undefined;
-  let provider = new HardhatChain(name, { ...network, hasHardforkHistory }, project());
-  for (const extend of extenders) provider = await extend(provider, config, name);
-  const { BackwardsCompatibilityProviderAdapter } = hardhat('internal/core/providers/backwards-compatibility');
-  return new BackwardsCompatibilityProviderAdapter(construction.applyProviderWrappers(provider, network, extenders));
-};
+// This hook runs after the whole config, so the reports also cover what later plugins add to `test`, such as a deployment.
+extendConfig((/** @type {any} */ config, /** @type {any} */ userConfig) => {
+  loaded = { config, userConfig };
+  task('test').setAction((/** @type {any} */ flags, /** @type {unknown} */ _, /** @type {() => Promise<unknown>} */ runSuper) =>
+    withReports(flags, project(), () => runSuper()),
+  );
+});
+extendEnvironment((/** @type {any} */ environment) => (hre = environment));
+for (const [name, description] of Object.entries(FLAGS)) task('test').addFlag(name, description);
 
-const test = task('test');
-for (const [name, description] of Object.entries(FLAGS)) test.addFlag(name, description);
-test.setAction((/** @type {any} */ flags, /** @type {unknown} */ _, /** @type {() => Promise<unknown>} */ runSuper) =>
-  withReports(flags, project(), () => runSuper()),
-);
+function chainFor(/** @type {any} */ network) {
+  // dotenv may switch the plugin off after it has loaded. solidity-coverage listens to the steps of Hardhat's own EVM.
+  if (isOff() || hre?.__SOLIDITY_COVERAGE_RUNNING) return undefined;
+  const hasHardforkHistory = loaded.userConfig.networks?.hardhat?.chains !== undefined;
+  return new HardhatChain('hardhat', { ...network, hasHardforkHistory }, project());
+}
+
+if (!isOff()) replaceNetwork(chainFor);

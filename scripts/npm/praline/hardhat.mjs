@@ -1,22 +1,24 @@
 // The plugin for Hardhat 3: answers the requests of each connection to an `edr-simulated` network with a chain of Praline.
 
+import { existsSync, readdirSync } from 'node:fs';
 import { HardhatChain } from './lib/hardhat/chain.cjs';
 import { isOff, readPluginOptions } from './lib/hardhat/options.cjs';
 import { FLAGS, withReports } from './lib/hardhat/reports.cjs';
 import { warn } from './lib/hardhat/settings.cjs';
-import { hex } from './lib/hardhat/traces.cjs';
+import { checkVersion } from './lib/hardhat/version.cjs';
 
-/** @typedef {{id: unknown, method: string, params?: any}} Request */
 /** @typedef {(context: any, connection: any, ...rest: any[]) => Promise<any>} Hook */
 
 const CONFIG = 'hardhat/config';
 /** Hardhat exports no decoder of `console.log`. The path is relative to `CONFIG`. */
 const CONSOLE_LOGGER = 'internal/builtin-plugins/network-manager/edr/utils/console-logger.js';
 
+checkVersion(3);
+
 const { overrideTask } = await import(CONFIG);
 
 const projectOf = (/** @type {any} */ { config, userConfig }) => ({
-  root: config.paths.root,
+  paths: config.paths,
   ...readPluginOptions(userConfig.praline),
   decodeLogs: async (/** @type {Buffer[]} */ inputs) =>
     (await import(new URL(CONSOLE_LOGGER, import.meta.resolve(CONFIG)).href)).ConsoleLogger.getDecodedLogs(inputs),
@@ -69,47 +71,80 @@ async function chainFor(context, connection) {
 }
 
 /**
- * Adds the network's sender, gas and price to a request. Hardhat's hook for that comes after those of plugins.
- * @type {(chain: HardhatChain, network: any, request: Request) => Promise<any[]>}
+ * Returns Hardhat's own network hooks, which add the sender, the gas and the fees to a request. They come after those of plugins.
+ * @type {(context: any) => Promise<Record<string, Hook>>}
  */
-async function completed(chain, { from, gas, gasMultiplier, gasPrice }, { method, params = [] }) {
-  const isSend = method === 'eth_sendTransaction';
-  if (!(isSend || method === 'eth_call' || method === 'eth_estimateGas') || !params[0]) return params;
-  const request = { ...params[0] };
-  request.from ??= from ?? (await chain.request({ method: 'eth_accounts' }))[0];
-  if (isSend && gasPrice !== 'auto' && !request.maxFeePerGas && !request.maxPriorityFeePerGas) request.gasPrice ??= hex(gasPrice);
-  if (isSend && gas !== 'auto') request.gas ??= hex(gas);
-  if (isSend && request.gas === undefined) {
-    request.gas = await chain.request({ method: 'eth_estimateGas', params: [request] });
-    if (gasMultiplier !== 1) {
-      const { gasLimit } = await chain.request({ method: 'eth_getBlockByNumber', params: ['latest', false] });
-      request.gas = hex(Math.min(Math.floor(request.gas * gasMultiplier), Number(gasLimit)));
-    }
-  }
-  return [request, ...params.slice(1)];
+async function builtInHooks({ config }) {
+  const manager = config.plugins.find((/** @type {{id: string}} */ { id }) => id === 'builtin:network-manager');
+  return (await manager.hookHandlers.network()).default();
+}
+
+/** @type {(chain: HardhatChain, request: {id: unknown, method: string, params?: any}) => Promise<object>} */
+async function respond(chain, request) {
+  const result = await chain.request(request);
+  // Hardhat keeps only the second part of the client's version.
+  return { jsonrpc: '2.0', id: request.id, result: request.method === 'web3_clientVersion' ? result.replace(/\/.*\/praline\//, '/praline-') : result };
 }
 
 /** @returns {Promise<Record<string, Hook>>} */
 async function networkHooks() {
   /** @type {WeakMap<object, Promise<HardhatChain | undefined>>} */
   const chains = new WeakMap();
+  /** @type {Record<string, Hook> | undefined} */
+  let builtIn;
   return {
     async onRequest(context, connection, request, next) {
       if (!chains.has(connection)) chains.set(connection, chainFor(context, connection));
       const chain = await chains.get(connection);
       if (!chain) return next(context, connection, request);
-      const params = await completed(chain, connection.networkConfig, request);
-      return { jsonrpc: '2.0', id: request.id, result: await chain.request({ method: request.method, params }) };
+      builtIn ??= await builtInHooks(context);
+      return builtIn.onRequest(context, connection, request, (/** @type {any[]} */ ...[, , completed]) => respond(chain, completed));
     },
     async closeConnection(context, connection, next) {
       await (await chains.get(connection))?.close();
-      return next(context, connection);
+      return builtIn ? builtIn.closeConnection(context, connection, next) : next(context, connection);
     },
   };
 }
 
-/** @type {(flags: any, hre: any, runSuper: (flags: any) => Promise<unknown>) => Promise<unknown>} */
-const testAction = (flags, hre, runSuper) => withReports(flags, projectOf(hre), () => runSuper(flags));
+/** Returns whether a run of these test files, or of all, has tests in Solidity. */
+function hasSolidityTests(/** @type {any} */ { sources, tests }, /** @type {string[]} */ files) {
+  if (files.length > 0) return files.some((file) => file.endsWith('.sol'));
+  /** @type {(folder: string, ending: string) => boolean} */
+  const has = (folder, ending) => existsSync(folder) && readdirSync(folder, { recursive: true }).some((file) => `${file}`.endsWith(ending));
+  return has(tests.solidity, '.sol') || sources.solidity.some((/** @type {string} */ folder) => has(folder, '.t.sol'));
+}
+
+/** @typedef {(flags: any, hre: any, runSuper: (flags: any) => Promise<unknown>) => Promise<unknown>} Action */
+
+/**
+ * The task `test` passes its flags on to the runners, which must not report again.
+ * @type {Action}
+ */
+const runWithReports = (flags, hre, runSuper) =>
+  withReports(flags, projectOf(hre), () => runSuper({ ...flags, pralineCov: false, pralineGas: false }));
+
+/** @type {Action} */
+async function runAllTests(flags, hre, runSuper) {
+  const result = await runWithReports(flags, hre, runSuper);
+  if ((flags.pralineCov || flags.pralineGas) && hasSolidityTests(hre.config.paths, flags.testFiles)) {
+    console.log("Incomplete: tests written in Solidity run on Hardhat's own EVM, so the report does not count their calls.");
+  }
+  return result;
+}
+
+/** Gives the flags to runners such as `test nodejs`. `overrideTask` cannot, because their plugins come after this one. */
+async function extendRunners(/** @type {unknown} */ _, /** @type {any} */ hre) {
+  const { options, subtasks } = hre.tasks.getTask('test');
+  for (const [runner, subtask] of subtasks) {
+    if (runner === 'solidity' || isOff()) continue;
+    for (const name of Object.keys(FLAGS)) subtask.options.set(name, options.get(name));
+    subtask.actions.push({ pluginId: 'praline', action: lazy(runWithReports) });
+  }
+}
+
+/** Hardhat takes hooks and actions as modules that it imports when it needs them. */
+const lazy = (/** @type {Function} */ value) => async () => ({ default: value });
 
 const test = overrideTask('test');
 for (const [name, description] of Object.entries(FLAGS)) test.addFlag({ name, description });
@@ -117,6 +152,6 @@ for (const [name, description] of Object.entries(FLAGS)) test.addFlag({ name, de
 export default {
   id: 'praline',
   npmPackage: 'praline-node',
-  hookHandlers: { network: async () => ({ default: networkHooks }) },
-  tasks: [test.setAction(async () => ({ default: testAction })).build()],
+  hookHandlers: { network: lazy(networkHooks), hre: lazy(async () => ({ created: extendRunners })) },
+  tasks: [test.setAction(lazy(runAllTests)).build()],
 };

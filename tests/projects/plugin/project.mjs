@@ -1,5 +1,6 @@
 // Copies the project `hardhat2` or `hardhat3` to a temporary directory, and adds the plugin to its config.
 
+import assert from 'node:assert/strict';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,15 +8,20 @@ import { praline, root, start } from '../../clients/lib/serve.mjs';
 
 const projects = join(root, 'tests/projects');
 
-/** By version: the packages, the command, the config, the user's change of it, and a second config that takes `SETTINGS`. */
+/**
+ * By version: the packages, the command, the config, the user's change of it, a second config that takes `SETTINGS`, and the
+ * config for an older release, which the recent plugins and hardforks do not fit.
+ */
 const HARDHATS = {
   2: {
     modules: ['hardhat2/node_modules'],
-    command: 'hardhat/internal/cli/bootstrap.js',
+    command: 'hardhat/internal/cli/cli.js',
     config: 'hardhat.config.js',
     change: (text) => `require('praline-node/hardhat');\n${text}`,
-    tuned: `const { network = {}, mocha, praline } = JSON.parse(process.env.SETTINGS);
-      module.exports = { ...require('./hardhat.config.js'), networks: { hardhat: network }, mocha, praline };`,
+    tuned: `const { network = {}, mocha, praline, paths } = JSON.parse(process.env.SETTINGS);
+      module.exports = { ...require('./hardhat.config.js'), networks: { hardhat: network }, mocha, praline, paths };`,
+    older: (text) =>
+      text.replace(/^require\('@nomic.*\n/gm, '').replace(/solidity: ('.*')/, "solidity: { version: $1, settings: { evmVersion: 'london' } }"),
   },
   3: {
     modules: ['node_modules', 'plugin/node_modules'],
@@ -23,8 +29,10 @@ const HARDHATS = {
     config: 'hardhat.config.ts',
     change: (text) => `import praline from 'praline-node/hardhat';\n${text.replace('plugins: [', 'plugins: [praline, ')}`,
     tuned: `import base from './hardhat.config.js';
-      const { network, mocha, praline } = JSON.parse(process.env.SETTINGS);
-      export default { ...base, networks: { default: { type: 'edr-simulated', ...network } }, test: { mocha }, praline };`,
+      const { network, mocha, praline, paths } = JSON.parse(process.env.SETTINGS);
+      export default { ...base, networks: { default: { type: 'edr-simulated', ...network } }, test: { mocha }, praline, paths };`,
+    older: () => `import mocha from '@nomicfoundation/hardhat-mocha';
+      export default { plugins: [mocha], solidity: '0.8.37', test: { mocha: { timeout: 60_000 } } };`,
   },
 };
 
@@ -36,17 +44,28 @@ function linkPackages(from, to) {
   }
 }
 
-/** @param {2 | 3} version */
-export function projectOf(version) {
-  const { modules, command, config, change, tuned } = HARDHATS[version];
+/**
+ * @param {2 | 3} version
+ * @param {string} [release] an older Hardhat from `versions`
+ */
+export function projectOf(version, release) {
+  const { modules, command, config, change, tuned, older } = HARDHATS[version];
   const [folder, source] = [mkdtempSync(join(tmpdir(), 'praline-plugin-')), join(projects, `hardhat${version}`)];
   const copy = (from, to) => cpSync(from, join(folder, to), { recursive: true });
   for (const name of ['package.json', 'test']) copy(join(source, name), name);
   for (const name of ['contracts', 'plugin/sources']) copy(join(projects, name), 'contracts');
   copy(join(projects, 'plugin/specs'), 'specs');
   copy(join(root, 'scripts/npm/praline'), 'node_modules/praline-node');
+  if (version === 2) copy(join(projects, 'plugin/neighbours.cjs'), 'neighbours.config.js');
+  if (release) {
+    const link = (name, as = name) => symlinkSync(join(projects, 'plugin/versions/node_modules', name), join(folder, 'node_modules', as));
+    link(version === 2 ? `hardhat-${release}` : 'hardhat', 'hardhat');
+    mkdirSync(join(folder, 'node_modules/@nomicfoundation'));
+    link('@nomicfoundation/hardhat-mocha');
+  }
   for (const name of modules) linkPackages(join(projects, name), join(folder, 'node_modules'));
-  writeFileSync(join(folder, config), change(readFileSync(join(source, config), 'utf8')));
+  const text = readFileSync(join(source, config), 'utf8');
+  writeFileSync(join(folder, config), change(release ? older(text) : text));
   const tunedConfig = config.replace('hardhat', 'tuned');
   writeFileSync(join(folder, tunedConfig), tuned);
 
@@ -66,5 +85,11 @@ export function projectOf(version) {
     return { code, output: program.output };
   }
 
-  return { folder, config, begin, run, remove: () => rmSync(folder, { recursive: true, force: true }) };
+  async function passes(...how) {
+    const { code, output } = await run(...how);
+    assert.equal(code, 0, output);
+    return output;
+  }
+
+  return { folder, config, begin, run, passes, remove: () => rmSync(folder, { recursive: true, force: true }) };
 }

@@ -7,16 +7,19 @@
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
+import { freePorts } from '../../clients/lib/serve.mjs';
 import { follow, pageOf, shellOf } from '../guides/reader.mjs';
-import { startNode } from '../node.mjs';
+import { clientOf, startNode, temporary } from '../node.mjs';
+import { testInternals } from './everywhere.mjs';
 import { projectOf } from './project.mjs';
 
 const MARKED = `0x${'12'.repeat(20)}`;
 const NETWORKS = {
+  'with the defaults': {},
   'of a mnemonic': {
     accounts: { mnemonic: `${'abandon '.repeat(11)}about`, passphrase: 'pass', path: "m/44'/60'/1'/0", initialIndex: 2, count: 3, accountsBalance: '70000000000000000001' },
     chainId: 99,
@@ -61,11 +64,7 @@ for (const version of [2, 3]) {
     let project;
     const specs = (...names) => ['test', '--no-compile', ...names.map((name) => `specs/${name}.cjs`)];
     const read = (name) => readFileSync(join(project.folder, name), 'utf8');
-    async function passes(...how) {
-      const { code, output } = await project.run(...how);
-      assert.equal(code, 0, output);
-      return output;
-    }
+    const passes = (...how) => project.passes(...how);
     async function facts(network, isOwn) {
       return JSON.parse(/^facts: (.*)/m.exec(await passes(specs('facts'), { settings: { network }, isOwn }))[1]);
     }
@@ -75,6 +74,8 @@ for (const version of [2, 3]) {
       await passes(['compile']);
     });
     after(() => project.remove());
+
+    testInternals(() => project, version);
 
     test("the project and the habits pass with the counts of Hardhat's network", async () => {
       const args = [...specs('habits'), version === 2 ? 'test/vault.js' : 'test/vault.ts'];
@@ -109,6 +110,40 @@ for (const version of [2, 3]) {
       assert.match(output, /^eth_sendTransaction$/m);
     });
 
+    test("`hardhat node` logs its clients' requests, and not the plugin's", async (t) => {
+      const port = await freePorts(1);
+      const hardhat = project.begin(['node', '--hostname', '127.0.0.1', '--port', `${port}`]);
+      t.after(() => hardhat.stop());
+      await hardhat.until(/Account #19/g);
+      const { call } = clientOf(`http://127.0.0.1:${port}`);
+      const hash = await call('eth_sendTransaction', { data: JSON.parse(read('artifacts/contracts/Till.sol/Till.json')).bytecode });
+      await call('eth_getTransactionByHash', hash);
+      await call('eth_coinbase');
+      await hardhat.until(/^eth_coinbase$/gm);
+      assert.deepEqual(hardhat.output.match(/^(debug_\w+|eth_getTransactionByHash)$/gm), ['eth_getTransactionByHash']);
+    });
+
+    test('a project that is not compiled yet gets a chain, and the advice to compile', async (t) => {
+      const fresh = projectOf(version);
+      t.after(() => fresh.remove());
+      assert.match(await fresh.passes(specs('send')), /once the project is compiled/);
+    });
+
+    test('the node reads the artifacts of `paths.artifacts`, inside and outside the project', async (t) => {
+      const [usual, outside] = [join(project.folder, 'artifacts'), join(temporary(t), 'artifacts')];
+      renameSync(usual, outside);
+      try {
+        cpSync(outside, join(project.folder, 'frontend/src/artifacts'), { recursive: true });
+        for (const artifacts of ['frontend/src/artifacts', outside]) {
+          const output = await passes([...specs('basics'), '--praline-cov'], { settings: { paths: { artifacts }, mocha: { timeout: 60_000 } } });
+          assert.match(output, /^contracts\/Till.sol +[1-9]/m);
+          assert.doesNotMatch(output, /Incomplete/);
+        }
+      } finally {
+        renameSync(outside, usual);
+      }
+    });
+
     test('a node that does not start fails the test with its reason', async () => {
       for (const [flag, reason] of [['--no-such-flag', /praline cannot start: .*--no-such-flag/], ['--quiet', /--quiet hides/]]) {
         const { code, output } = await project.run(specs('pay'), { settings: { praline: { flags: [flag] } } });
@@ -139,12 +174,16 @@ for (const version of [2, 3]) {
       assert.match(output, /Incomplete: `contracts.Till.sol` was edited/);
     });
 
-    test('no node outlives a Hardhat that is killed', async (t) => {
-      const hardhat = project.begin(specs('waits'));
+    test('the node is private, and does not outlive a Hardhat that is killed', async (t) => {
+      const hardhat = project.begin(specs('waits'), { settings: { mocha: { timeout: 60_000 }, praline: { flags: ['--networks', 'a=http://127.0.0.1/KEY'] } } });
       t.after(() => hardhat.stop());
-      await hardhat.until(/the chain runs/g);
+      await hardhat.until(/the chain runs at \S+\n/g);
       const nodes = descendants(hardhat.child.pid).filter(({ command }) => command.includes('--ephemeral'));
       assert.equal(nodes.length, 1);
+      assert.doesNotMatch(nodes[0].command, /secret|KEY/);
+      const url = new URL(/runs at (\S+)/.exec(hardhat.output)[1]);
+      const statusAt = async (at) => (await fetch(at, { method: 'POST', body: '{"jsonrpc":"2.0","id":1,"method":"cluster_devKeys"}' })).status;
+      assert.deepEqual([await statusAt(url), await statusAt(url.origin)], [200, 404]);
       hardhat.child.kill('SIGKILL');
       await once(hardhat.child, 'close');
       // A process that is not our child has no event.
@@ -195,6 +234,16 @@ for (const version of [2, 3]) {
           assert.equal((await shell.run('cast block-number --rpc-url $URL')).output, '1\n');
           await node.stop();
         }
+      });
+
+      test('one report covers all runners, and says that it omits the tests in Solidity', async (t) => {
+        const file = join(project.folder, 'contracts/Till.t.sol');
+        t.after(() => rmSync(file));
+        writeFileSync(file, 'pragma solidity ^0.8.0; import "./Till.sol"; contract TillTest { function testClear() public { new Till().clear(); } }');
+        const output = await passes(['test', '--praline-cov']);
+        assert.match(output, /1 solidity/);
+        assert.equal(output.match(/^contracts\/Till.sol +\d/gm).length, 1);
+        assert.match(output, /Incomplete: tests written in Solidity/);
       });
 
       test("`--gas-stats` keeps Hardhat's own network, and says so", async () => {

@@ -20,7 +20,7 @@ contract Till {
         emit Noted(amount);
     }
 
-    function quote(uint256 amount) external pure returns (uint256) {
+    function quote(uint256 amount) external view returns (uint256) {
         console.log("quote", amount, true);
         check(amount);
         return 2 * amount;

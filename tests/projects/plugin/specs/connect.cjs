@@ -2,6 +2,7 @@
 
 module.exports = async function connect(options) {
   const { default: hre } = await import('hardhat');
-  const { provider, ethers } = hre.network.create ? await hre.network.create(options) : { ...hre.network, ethers: hre.ethers };
+  const create = hre.network.create ?? hre.network.connect;
+  const { provider, ethers } = create ? await create.call(hre.network, options) : { ...hre.network, ethers: hre.ethers };
   return { hre, provider, ethers, call: (method, ...params) => provider.request({ method, params }) };
 };

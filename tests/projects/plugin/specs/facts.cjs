@@ -25,5 +25,9 @@ it('facts', async () => {
     failedSend: (await outcome('eth_sendTransaction', { data: '0x60016000fd', gas: '0x20000' })).startsWith('error'),
     largeCode: (await outcome('eth_call', { data: '0x6170006000f3' }, 'latest')).length > 0x7000,
   };
+  // Hardhat 3 takes its tip from the last block.
+  if (baseFeePerGas) await call('eth_sendTransaction', { to: accounts[0], maxPriorityFeePerGas: '0x7' });
+  const { maxFeePerGas, maxPriorityFeePerGas } = await call('eth_getTransactionByHash', await call('eth_sendTransaction', { to: accounts[0] }));
+  facts.fees = { maxFeePerGas, maxPriorityFeePerGas };
   console.log(`facts: ${JSON.stringify(facts)}`);
 });

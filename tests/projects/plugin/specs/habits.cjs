@@ -54,6 +54,52 @@ describe('habits', () => {
     assert.deepEqual(lines, ['paying 11 of tea', 'quote 12 true', 'mining', 'paying 13 of tea']);
   });
 
+  it('console.log of a pending call and of an interval block needs no further request', async () => {
+    const [lines, { write }, printed] = [[], process.stdout, Promise.withResolvers()];
+    await call('evm_setAutomine', false);
+    const { data } = await (await chain.ethers.getContractFactory('Till')).getDeployTransaction();
+    const to = chain.ethers.getCreateAddress(await call('eth_getTransactionByHash', await call('eth_sendTransaction', { data, gas: '0x200000' })));
+    process.stdout.write = (text) => lines.push(String(text).trim()) && /paying/.test(text) && printed.resolve();
+    try {
+      await call('eth_call', { ...request('quote', 14), to }, 'pending');
+      await call('eth_sendTransaction', { ...request('pay', 15), gas: '0x30000' });
+      await call('evm_setIntervalMining', 100);
+      await printed.promise;
+    } finally {
+      process.stdout.write = write;
+      await call('evm_setIntervalMining', 0);
+      await call('evm_setAutomine', true);
+    }
+    assert.deepEqual(lines, ['quote 14 true', 'paying 15 of tea']);
+  });
+
+  it("a transaction without gas may pay the next block's base fee", async () => {
+    await call('hardhat_setNextBlockBaseFeePerGas', '0x1');
+    await call('eth_sendTransaction', { ...request('pay', 16), gasPrice: '0x1' });
+    assert.equal(await till.total(), 16n);
+  });
+
+  it('an estimate sees the funds of a waiting transaction', async () => {
+    const from = `0x${'56'.repeat(20)}`;
+    await call('evm_setAutomine', false);
+    try {
+      await call('eth_sendTransaction', { to: from, value: '0xde0b6b3a7640000' });
+      assert.ok((await call('eth_estimateGas', { from, to: from, value: '0x1', data: '0x01' })) > 21_000);
+    } finally {
+      await call('evm_mine');
+      await call('evm_setAutomine', true);
+    }
+  });
+
+  it('a call may send more than its sender owns', async () => {
+    assert.equal(await call('eth_call', { from: `0x${'78'.repeat(20)}`, to: `0x${'79'.repeat(20)}`, value: '0x1' }, 'latest'), '0x');
+  });
+
+  it("a call without gas gets osaka's cap", async () => {
+    const returnsGasLeft = '0x5a60005260206000f3';
+    assert.equal(Number(await call('eth_call', { data: returnsGasLeft }, 'latest')), 2 ** 24 - 53_124);
+  });
+
   it('an inner call whose failure would be caught gets its gas', async () => {
     await till.tryFill();
     assert.equal(await till.total(), 1n);

@@ -3,7 +3,7 @@
 const connect = require('./connect.cjs');
 
 it('waits', async () => {
-  await (await connect()).call('evm_mine');
-  console.log('the chain runs');
+  const { url } = await (await connect()).call('branch_create');
+  console.log(`the chain runs at ${url}`);
   await new Promise(() => {});
 });

@@ -4,15 +4,16 @@
 
 const { EventEmitter } = require('node:events');
 const { ChainError, SolidityError, hardhatError } = require('./errors.cjs');
-const { branchFor, logged, providerAt } = require('./nodes.cjs');
-const { chosenDate, configOf } = require('./settings.cjs');
-const { ConsolePrinter, hex, withInnerGas } = require('./traces.cjs');
+const { noteRequest, setLogging } = require('./log.cjs');
+const { branchFor, providerAt } = require('./nodes.cjs');
+const { chosenDate, configOf, warn } = require('./settings.cjs');
+const { ConsolePrinter, hex, warnOfLostLogs, withInnerGas } = require('./traces.cjs');
 
 /**
  * @typedef {import('./settings.cjs').Network} Network
  *
  * @typedef {object} Project
- * @property {string} root
+ * @property {import('./settings.cjs').Paths} paths
  * @property {string[]} flags the user's further flags for nodes
  * @property {(inputs: Buffer[]) => Promise<string[]>} decodeLogs Hardhat's decoder of `console.log`
  * @property {object} [failure] the fields in which a failed execution's error differs from Hardhat 3's
@@ -22,6 +23,8 @@ const { ConsolePrinter, hex, withInnerGas } = require('./traces.cjs');
 const ANSWERS = new Map(Object.entries({ hardhat_getStackTraceFailuresCount: 0, hardhat_addCompilationResult: true }));
 /** Methods whose result stays until a cheat changes it. They are half of a suite's requests. */
 const STEADY = new Set(['eth_chainId', 'eth_accounts', 'net_version', 'web3_clientVersion']);
+/** A subscription would be quicker, but would get a message for each block of a long `hardhat_mine`. */
+const POOL_POLL_MS = 200;
 
 /** An EIP-1193 provider with the events of Hardhat's. The first request starts it. */
 class HardhatChain extends EventEmitter {
@@ -33,6 +36,8 @@ class HardhatChain extends EventEmitter {
   /** @type {Promise<unknown>} */
   #last = Promise.resolve();
   #steady = new Map();
+  /** @type {NodeJS.Timeout | undefined} */
+  #poolTimer;
 
   /**
    * @param {string} name
@@ -58,6 +63,11 @@ class HardhatChain extends EventEmitter {
     }
   }
 
+  /** hardhat-tracer calls this method of Hardhat's provider. */
+  _setVerboseTracing(/** @type {boolean} */ isOn) {
+    if (isOn) warn("hardhat-tracer gets no traces, because it needs Hardhat's own EVM. Run with PRALINE_HARDHAT=off to use it");
+  }
+
   /** Deletes the branch. */
   close() {
     return this.#inTurn(() => this.#leave());
@@ -74,8 +84,15 @@ class HardhatChain extends EventEmitter {
     return result;
   }
 
-  /** @type {import('./errors.cjs').Call} */
-  #call = (method, ...params) => /** @type {any} */ (this.#branch).provider.request({ method, params });
+  /** @type {(method: string, params: unknown[], isOwn: boolean) => Promise<any>} */
+  #send(method, params, isOwn) {
+    const { name, provider } = /** @type {any} */ (this.#branch);
+    noteRequest(name, method, isOwn);
+    return provider.request({ method, params });
+  }
+
+  /** @type {import('./errors.cjs').Call} A request of the plugin itself. */
+  #call = (method, ...params) => this.#send(method, params, true);
 
   /** @type {(method: string, params: any[]) => Promise<any>} */
   async #answer(method, params) {
@@ -85,7 +102,7 @@ class HardhatChain extends EventEmitter {
     if (this.#steady.has(method)) return JSON.parse(this.#steady.get(method));
     let result;
     try {
-      result = await this.#call(method, ...params);
+      result = await this.#send(method, params, false);
     } catch (refusal) {
       const error = await hardhatError(this.#call, method, params, /** @type {any} */ (refusal));
       if (!(error instanceof SolidityError)) throw error;
@@ -101,20 +118,22 @@ class HardhatChain extends EventEmitter {
       return withInnerGas(this.#call, params, result);
     }
     await printer.after(method, params, { hash: result });
+    this.#watchPool();
     return result;
   }
 
   /** @type {(branch: string, isOn: boolean) => void} */
   #log(branch, isOn) {
     this.#network.loggingEnabled = isOn;
-    logged[isOn ? 'add' : 'delete'](branch);
+    setLogging(branch, isOn);
   }
 
   /** Moves to a new branch. If that fails, the present one stays. */
   async #enter(/** @type {Network | undefined} */ forking) {
-    const { root, flags, decodeLogs } = this.#project;
+    const { paths, flags, decodeLogs } = this.#project;
     const block = forking?.enabled ? forking.blockNumber?.toString() : undefined;
-    const made = await branchFor({ name: this.#name, config: configOf({ ...this.#network, forking }), flags, root, block });
+    const config = configOf({ ...this.#network, forking }, paths);
+    const made = await branchFor({ name: this.#name, config, flags, root: paths.root, block });
     const provider = providerAt(`${made.address}/branch/${made.name}`);
     // The node's own chain is at the block and the time of its first order.
     const date = chosenDate(this.#network);
@@ -132,12 +151,23 @@ class HardhatChain extends EventEmitter {
     return (this.#branch = { name: made.name, address: made.address, provider, printer: new ConsolePrinter(this.#call, decodeLogs) });
   }
 
+  /** While transactions wait, prints the `console.log` of blocks that no request mines, such as those of an interval. */
+  #watchPool() {
+    if (this.#poolTimer || !this.#branch?.printer.isWaiting) return;
+    const look = async () => {
+      this.#poolTimer = undefined;
+      await this.#branch?.printer.printMined();
+      this.#watchPool();
+    };
+    this.#poolTimer = setTimeout(() => this.#inTurn(look).catch(warnOfLostLogs), POOL_POLL_MS).unref();
+  }
+
   async #leave() {
     if (!this.#branch) return;
     const { name, address, provider } = this.#branch;
     this.#branch = undefined;
     this.#steady.clear();
-    logged.delete(name);
+    setLogging(name, false);
     await provider.disconnect();
     const node = providerAt(address);
     await node.request({ method: 'branch_delete', params: [name] }).finally(() => node.disconnect());

@@ -59,6 +59,12 @@ class SolidityError extends ChainError {
 }
 
 /**
+ * Returns the block on which a call or an estimate runs.
+ * @type {(method: string, params: unknown[]) => unknown}
+ */
+const blockOf = (method, params) => params[1] ?? (method === 'eth_call' ? 'latest' : 'pending');
+
+/**
  * Returns Hardhat's error for a request that the node has just refused.
  * @type {(call: Call, method: string, params: unknown[], error: NodeError) => Promise<Error>}
  */
@@ -67,11 +73,11 @@ async function hardhatError(call, method, params, error) {
   const data = error.data?.data ?? error.data;
   if (typeof data !== 'string' || !(isSend || method === 'eth_call' || method === 'eth_estimateGas')) return new ProviderError(error);
   const hash = isSend ? (error.data.txHash ?? (await call('eth_getBlockByNumber', 'latest', false)).transactions.at(-1)) : undefined;
-  const block = params[1] ?? (method === 'eth_call' ? 'latest' : 'pending');
+  const block = blockOf(method, params);
   const trace = await (isSend ? call('debug_stackTrace', hash) : call('debug_stackTrace', params[0], block)).catch(() => null);
   // A call with overrides runs otherwise without them.
   const isSame = trace?.data === data && params.length < 3;
   return new SolidityError(error.message, { data, transactionHash: isSame ? hash : undefined, frames: isSame ? trace.frames : [] });
 }
 
-module.exports = { ChainError, SolidityError, hardhatError };
+module.exports = { ChainError, SolidityError, blockOf, hardhatError };

@@ -1,4 +1,4 @@
-// Starts one node for each config, which ends with this process.
+// Starts one private node for each config, which ends with this process.
 //
 // While a run is measured, the process of its task starts the nodes of the workers, too, so that the counts outlive them.
 
@@ -10,6 +10,8 @@ const { createInterface } = require('node:readline');
 const { bridge } = require('../bridge.cjs');
 const { NodeProcess, makeFolder, removeFolder } = require('../node-process.cjs');
 const { Provider } = require('../provider.cjs');
+const { privatePath } = require('../secrets.cjs');
+const { printLine } = require('./log.cjs');
 const { warn } = require('./settings.cjs');
 
 /** The variable with the URL at which workers ask for a node. */
@@ -31,17 +33,6 @@ const OWNER = 'PRALINE_HARDHAT_OWNER';
 const plain = { nodes: new Map(), flags: [] };
 /** @type {Group | undefined} */
 let measured;
-/** The branches whose lines are printed. */
-const logged = new Set();
-/** The branch that the node's last marked line was about. Further lines of a block have no mark. */
-let subject = '';
-
-function print(/** @type {string} */ line) {
-  if (logged.size === 0) return;
-  const mark = /\[(\w+)\] /.exec(line);
-  subject = mark?.[1] ?? subject;
-  if (logged.has(subject)) console.log(mark ? line.replace(mark[0], '') : line);
-}
 
 /** Returns a provider of a node or a branch that runs. */
 const providerAt = (/** @type {string} */ address) =>
@@ -54,7 +45,8 @@ async function start({ name, config, flags, root, block }, shared) {
     const file = join(folder, 'config.toml');
     writeFileSync(file, config, { mode: 0o600 });
     const args = ['--config', file, '--nodes', '1', '--port', '0', '--ephemeral', '--disable-console-log', ...shared, ...flags];
-    const child = new NodeProcess(block === undefined ? args : [...args, '--fork-block-number', block], { cwd: root, onLine: print });
+    if (block !== undefined) args.push('--fork-block-number', block);
+    const child = new NodeProcess(args, { cwd: root, onLine: printLine, path: privatePath(flags) });
     createInterface(child.child.stderr).on('line', (line) => line.startsWith('Warning: ') && warn(line.replace('Warning: ', '')));
     const address = await child.started;
     child.hold(false);
@@ -109,4 +101,4 @@ async function withNodes(flags, action) {
   }
 }
 
-module.exports = { branchFor, logged, providerAt, withNodes };
+module.exports = { branchFor, providerAt, withNodes };

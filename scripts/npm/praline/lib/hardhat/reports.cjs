@@ -20,10 +20,14 @@ const FLAGS = {
   pralineGas: 'Print the gas of each function, and write gas-report.json',
 };
 
-/** Runs a command of the program, and returns whether it has succeeded. */
-async function command(/** @type {string[]} */ ...args) {
+/**
+ * Runs a command of the program against a secret URL, and returns whether it has succeeded.
+ * @type {(url: string, ...args: string[]) => Promise<boolean>}
+ */
+async function command(url, ...args) {
   console.log();
-  const [code] = await once(spawn(binary(), args, { stdio: ['ignore', 'inherit', 'inherit'] }), 'close');
+  const env = { ...process.env, PRALINE_URL: url };
+  const [code] = await once(spawn(binary(), args, { env, stdio: ['ignore', 'inherit', 'inherit'] }), 'close');
   return code === 0;
 }
 
@@ -61,7 +65,7 @@ async function printCoverage(nodes, root, min) {
   const sum = sumOfCoverage(await Promise.all(nodes.map(({ provider }) => provider.send('cluster_coverage', []))));
   const { url, stop } = await bridge({ request: async () => sum });
   const floor = min === undefined ? [] : ['--min', `${min}`];
-  return command('coverage', '--url', url, '--lcov', join(root, 'lcov.info'), ...floor).finally(stop);
+  return command(url, 'coverage', '--lcov', join(root, 'lcov.info'), ...floor).finally(stop);
 }
 
 /** Other settings may mean other gas, so each node has a table. The file has that of the node with the most calls. */
@@ -72,10 +76,10 @@ async function printGas(/** @type {Node[]} */ nodes, /** @type {string} */ root)
   };
   const [most, ...others] = (await Promise.all(nodes.map(measure))).sort((a, b) => b.calls - a.calls);
   writeFileSync(join(root, 'gas-report.json'), `${JSON.stringify(most.rows, null, 2)}\n`);
-  let isOk = await command('gas', '--url', `http://${most.address}`);
+  let isOk = await command(`http://${most.address}`, 'gas');
   for (const { name, address } of others.filter(({ calls }) => calls > 0)) {
     console.log(`\nWith other settings, on the network ${name}:`);
-    isOk = (await command('gas', '--url', `http://${address}`)) && isOk;
+    isOk = (await command(`http://${address}`, 'gas')) && isOk;
   }
   return isOk;
 }
@@ -84,10 +88,10 @@ async function printGas(/** @type {Node[]} */ nodes, /** @type {string} */ root)
  * Runs tests with the reports that the task's flags ask for. A report that fails sets the exit code.
  * @template T
  * @param {{pralineCov?: boolean, pralineGas?: boolean}} flags
- * @param {{root: string, minCoverage?: number}} project
+ * @param {{paths: {root: string}, minCoverage?: number}} project
  * @param {() => Promise<T>} tests
  */
-async function withReports({ pralineCov, pralineGas }, { root, minCoverage }, tests) {
+async function withReports({ pralineCov, pralineGas }, { paths: { root }, minCoverage }, tests) {
   if (!pralineCov && !pralineGas) return tests();
   const [result, nodes] = await withNodes([...(pralineCov ? ['--coverage='] : []), ...(pralineGas ? ['--gas-report='] : [])], tests);
   let isOk = nodes.length > 0;

@@ -2,10 +2,13 @@
 
 'use strict';
 
+const { existsSync } = require('node:fs');
+const { join } = require('node:path');
 const { configText } = require('../config.cjs');
 const { deriveKeys } = require('./keys.cjs');
 
 /** @typedef {Record<string, any>} Network a network's config as Hardhat has resolved it, with the values of its variables */
+/** @typedef {{root: string, artifacts: string}} Paths */
 
 /** The gas cap of EIP-7825. */
 const GAS_CAP = 2 ** 24;
@@ -58,14 +61,21 @@ function accountsOf(/** @type {Network} */ { accounts }) {
   return derived.get(key).map((/** @type {string} */ secretKey) => ({ secretKey, balance: BigInt(accountsBalance) }));
 }
 
+/** Returns the directory of artifacts, unless the node's own search is better: it adds Foundry's, and advises to compile. */
+function artifactsOf(/** @type {Paths} */ { root, artifacts }) {
+  const prefersSearch = existsSync(join(root, 'foundry.toml')) || !existsSync(join(artifacts, 'build-info'));
+  return artifacts === join(root, 'artifacts') && prefersSearch ? undefined : artifacts;
+}
+
 /** @param {Record<string, unknown>} entries */
 const defined = (entries) => Object.fromEntries(Object.entries(entries).filter(([, value]) => value !== undefined));
 
 /**
  * Returns the text of a node's config. It lacks the block of a fork, so that forks of one network share a node.
  * @param {Network} network
+ * @param {Paths} paths
  */
-function configOf(network) {
+function configOf(network, paths) {
   for (const [name, [isSet, instead]] of Object.entries(UNPASSED)) {
     if (isSet(network)) warn(`the setting \`${name}\` is not passed to the node: ${instead}`);
   }
@@ -99,6 +109,7 @@ function configOf(network) {
       share_timestamps: Boolean(network.allowBlocksWithSameTimestamp),
     },
     accounts: { count: 0 },
+    files: defined({ artifacts: artifactsOf(paths) }),
     fork: defined(
       forking?.enabled
         ? {

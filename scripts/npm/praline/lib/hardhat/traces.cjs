@@ -2,11 +2,14 @@
 
 'use strict';
 
+const { blockOf } = require('./errors.cjs');
+
 /** @typedef {import('./errors.cjs').Call} Call */
 /** @typedef {{to?: string, input: string, error?: string, calls?: Frame[]}} Frame */
 
 /** The address of the console without its leading zeros, as it stands in a contract's code. */
 const CONSOLE = '636f6e736f6c652e6c6f67';
+const CONSOLE_ADDRESS = `0x${CONSOLE.padStart(40, '0')}`;
 const TRACER = { tracer: 'callTracer' };
 const CODE_CARRIERS = new Set(['eth_sendTransaction', 'eth_sendRawTransaction', 'eth_call', 'hardhat_setCode']);
 const MAY_MINE = /^(eth_send|eth_getTransactionReceipt|(evm|hardhat)_mine)/;
@@ -14,8 +17,10 @@ const MAY_MINE = /^(eth_send|eth_getTransactionReceipt|(evm|hardhat)_mine)/;
 /** @type {(frame: Frame) => Frame[]} */
 const innerFrames = ({ calls = [] }) => calls.flatMap((frame) => [frame, ...innerFrames(frame)]);
 
-/** The node traces nothing on top of the pending block. */
-const traceable = (/** @type {unknown} */ block) => (block === undefined || block === 'pending' ? 'latest' : block);
+/** @type {(call: Call, request: object, block: unknown, stateOverrides?: object) => Promise<Frame & {gas: string}>} */
+const traceCall = (call, request, block, stateOverrides) => call('debug_traceCall', request, block, { ...TRACER, stateOverrides });
+
+const warnOfLostLogs = (/** @type {Error} */ error) => console.warn(`praline: no console.log: ${error.message}`);
 
 /** Prints the `console.log` of one chain. The node's own output would arrive after the test that has caused it. */
 class ConsolePrinter {
@@ -45,22 +50,30 @@ class ConsolePrinter {
     this.#isNeeded ||= CODE_CARRIERS.has(method) && JSON.stringify(params).includes(CONSOLE);
     if (!this.#isNeeded) return;
     if (method === 'eth_call' || (method === 'eth_estimateGas' && hasFailed)) {
-      await this.#print('debug_traceCall', params[0], traceable(params[1]), { ...TRACER, stateOverrides: params[2] });
+      await this.#print(traceCall(this.#call, params[0], blockOf(method, params), params[2]));
     }
     if (method.startsWith('eth_send') && typeof hash === 'string') this.#hashes.add(hash);
-    if (!MAY_MINE.test(method)) return;
+    if (MAY_MINE.test(method)) await this.printMined();
+  }
+
+  /** Whether a transaction that may log still waits for its block. */
+  get isWaiting() {
+    return this.#hashes.size > 0;
+  }
+
+  /** Prints what the transactions have logged that were mined since the last call. */
+  async printMined() {
     for (const waiting of this.#hashes) {
       const transaction = await this.#call('eth_getTransactionByHash', waiting);
       if (transaction?.blockHash === null) continue;
       this.#hashes.delete(waiting);
-      if (transaction) await this.#print('debug_traceTransaction', waiting, TRACER);
+      if (transaction) await this.#print(this.#call('debug_traceTransaction', waiting, TRACER));
     }
   }
 
-  /** @type {Call} */
-  async #print(method, ...params) {
-    const tree = await this.#call(method, ...params).catch((error) => void console.warn(`praline: no console.log: ${error.message}`));
-    const logs = innerFrames(tree ?? {}).filter(({ to }) => to === `0x${CONSOLE.padStart(40, '0')}`);
+  async #print(/** @type {Promise<Frame>} */ trace) {
+    const tree = await trace.catch(warnOfLostLogs);
+    const logs = (tree ? innerFrames(tree) : []).filter(({ to }) => to === CONSOLE_ADDRESS);
     if (logs.length === 0) return;
     for (const line of await this.#decode(logs.map(({ input }) => Buffer.from(input.slice(2), 'hex')))) console.log(line);
   }
@@ -73,7 +86,7 @@ class ConsolePrinter {
 async function withInnerGas(call, [request, block, stateOverrides], estimate) {
   if (estimate === '0x5208') return estimate;
   /** @type {(gas?: number) => Promise<Frame & {gas: string}>} */
-  const trace = (gas) => call('debug_traceCall', gas ? { ...request, gas: hex(gas) } : request, traceable(block), { ...TRACER, stateOverrides });
+  const trace = (gas) => traceCall(call, gas ? { ...request, gas: hex(gas) } : request, block ?? 'pending', stateOverrides);
   /** @param {Frame} tree */
   const starves = (tree) => innerFrames(tree).some(({ error }) => error?.includes('out of gas'));
   let low = Number(estimate);
@@ -92,4 +105,4 @@ async function withInnerGas(call, [request, block, stateOverrides], estimate) {
 /** @param {number | bigint} number */
 const hex = (number) => `0x${number.toString(16)}`;
 
-module.exports = { ConsolePrinter, hex, withInnerGas };
+module.exports = { CONSOLE_ADDRESS, ConsolePrinter, hex, warnOfLostLogs, withInnerGas };
