@@ -14,10 +14,14 @@ use crate::{
 };
 use alloy::{primitives::Bytes, rpc::types::TransactionRequest};
 use praline_chain::{
+    Rejection,
     command::{Cheat, ReorgTransaction, Write},
     transaction::SignedTransaction,
 };
-use praline_replica::upstream::ForkTarget;
+use praline_replica::{
+    api::WriteError,
+    upstream::{ForkTarget, UpstreamError},
+};
 use serde_json::value::RawValue;
 use std::sync::Arc;
 
@@ -188,13 +192,15 @@ async fn reset(call: Call, options: Option<ResetOptions>) -> RpcResult {
     }
     // viem's `reset()` always sends `forking`, even if it is empty.
     let names_nothing = target.url.is_none() && target.block.is_none();
-    let upstream = call.backend.upstream();
-    let has_url = upstream.is_some_and(|upstream| upstream.host().is_some());
-    if names_nothing && !has_url && call.chain().await?.fork().is_none() {
-        return call.done(Cheat::Reset).await;
+    let may_stay_plain = names_nothing && call.chain().await?.fork().is_none();
+    match call.backend.fork(target).await {
+        Err(WriteError::Rejected(Rejection::Upstream { reason, .. }))
+            if may_stay_plain && reason == UpstreamError::NoUrl.to_string() =>
+        {
+            call.done(Cheat::Reset).await
+        }
+        forked => Ok(forked.map(|()| call.nothing())?),
     }
-    call.backend.fork(target).await?;
-    Ok(call.nothing())
 }
 
 /// Checks that the client may set the upstream URL, which also receives the API keys of `--fork-header`.
