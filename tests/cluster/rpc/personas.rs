@@ -100,6 +100,8 @@ async fn estimates_need_no_sender_and_traces_see_the_pending_block() {
     let mut node = Running::start(dir.path(), 1, &["--no-mining"]).await;
     let payment = json!([{"to": OTHER, "value": "0x7"}]);
     assert_eq!(node.ask("eth_estimateGas", payment.clone()).await, "0x5208");
+    let priced = json!([{"to": OTHER, "value": "0x7", "maxFeePerGas": "0xffffffff"}]);
+    assert_eq!(node.ask("eth_estimateGas", priced).await, "0x5208");
     let filled = node.ask("eth_fillTransaction", payment).await;
     node.ask("eth_sendTransaction", json!([filled["tx"]])).await;
     // Returns the sender's balance.
@@ -119,4 +121,17 @@ async fn estimates_need_no_sender_and_traces_see_the_pending_block() {
     );
     node.ask("debug_setHead", json!(["0x1"])).await;
     assert_eq!(node.ask("eth_blockNumber", json!([])).await, "0x1");
+}
+
+#[tokio::test]
+async fn like_anvil_an_interval_of_zero_keeps_the_fixed_step() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut node = Running::start(dir.path(), 1, &["--like=anvil", "--timestamp=4096"]).await;
+    node.ask("anvil_setBlockTimestampInterval", json!([256]))
+        .await;
+    node.ask("anvil_mine", json!(["0x2", "0x0"])).await;
+    let block = node
+        .ask("eth_getBlockByNumber", json!(["latest", false]))
+        .await;
+    assert_eq!(block["timestamp"], "0x1200");
 }

@@ -116,6 +116,18 @@ async fn mine(
 ) -> RpcResult {
     let count = count.map_or(1, |count| count.0);
     let mut interval_seconds = interval_seconds.map(|seconds| seconds.0);
+    // viem sends 0 if the user names no interval, and anvil then keeps a fixed step.
+    if call.node.persona().interval_leads
+        && interval_seconds == Some(0)
+        && call
+            .chain()
+            .await?
+            .settings()
+            .block_timestamp_interval
+            .is_some()
+    {
+        interval_seconds = None;
+    }
     let mut first = None;
     if !call.node.persona().interval_leads && call.has_hardhats_result() {
         let chain = call.chain().await?;

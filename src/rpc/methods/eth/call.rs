@@ -150,6 +150,11 @@ async fn estimate_gas(
 ) -> RpcResult {
     persona_gas::check_call(&call, &request).await?;
     persona_gas::default_sender(&call, &mut request);
+    if request.from.is_none() && request.value.is_some_and(|value| !value.is_zero()) {
+        // A price would limit the estimate to the sender's balance, and the client has not chosen a sender yet.
+        request.gas_price = None;
+        (request.max_fee_per_gas, request.max_priority_fee_per_gas) = (None, None);
+    }
     let id = id.unwrap_or(BlockId::pending());
     let block = match block {
         None if id.is_pending() => call.backend.local().lowered_fee_for(&request),
