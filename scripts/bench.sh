@@ -4,7 +4,7 @@
 #   scripts/bench.sh [--quick] [--rounds N] [--targets anvil,single,three,…] [--data FOLDER]
 #   scripts/bench.sh --baseline PROGRAM                   also measures another version by turns, and prints ratios to it
 #   scripts/bench.sh --fork [--target 'NAME=COMMAND']…    forks of a live network that is 50 ms away
-#   scripts/bench.sh --fork-contracts                     round trips of forks for real contracts, beside anvil; fails above its floors
+#   scripts/bench.sh --fork-contracts                     round trips of forks for real contracts; fails above its floors
 #   scripts/bench.sh --branches [ROUNDS]                  a vitest suite with a clean chain for each test
 #   scripts/bench.sh --coverage [ROUNDS]                  a real Hardhat suite with coverage, beside solidity-coverage
 #   scripts/bench.sh --costs [SCENE…]                     the default command, idle nodes, many artifacts and chains; fails above its floors
@@ -50,6 +50,7 @@ for project in tests/clients tests/projects/hardhat2; do
 done
 if [[ "${1:-}" == --fork-contracts ]]; then
     program
+    scripts/npm_install.sh tests/projects >&2
     exec node benches/fork/contracts.mjs "${CARGO_TARGET_DIR:-target}/fork-contracts"
 fi
 if [[ "${1:-}" == --costs ]]; then

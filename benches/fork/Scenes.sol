@@ -7,6 +7,8 @@ import {ERC20} from "@openzeppelin/contracts/token/ERC20/ERC20.sol";
 import {Checkpoints} from "@openzeppelin/contracts/utils/structs/Checkpoints.sol";
 import {EnumerableSet} from "@openzeppelin/contracts/utils/structs/EnumerableSet.sol";
 import {Heap} from "@openzeppelin/contracts/utils/structs/Heap.sol";
+import {LibBitmap} from "solady/src/utils/LibBitmap.sol";
+import {RedBlackTreeLib} from "solady/src/utils/RedBlackTreeLib.sol";
 
 contract Collection is ERC721AQueryable {
     constructor() ERC721A("Collection", "C") {
@@ -64,5 +66,23 @@ contract Structures {
 
     function pop() external returns (uint256) {
         return Heap.pop(heap);
+    }
+}
+
+contract Book {
+    RedBlackTreeLib.Tree private prices;
+    LibBitmap.Bitmap private filled;
+
+    constructor() {
+        for (uint256 i = 1; i <= 60; i++) RedBlackTreeLib.insert(prices, i * 37 % 61 * 2);
+        LibBitmap.set(filled, 1_000_000);
+    }
+
+    function place(uint256 price) external {
+        RedBlackTreeLib.insert(prices, price);
+    }
+
+    function lastFilled(uint256 before) external view returns (uint256) {
+        return LibBitmap.findLastSet(filled, before);
     }
 }
