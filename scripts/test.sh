@@ -7,7 +7,7 @@
 #   scripts/test.sh --only STEP…    these steps alone, with whatever is built and installed
 #
 #   --weekly    adds the steps of the scheduled workflow: the JavaScript tracers, the site, all of coverage's accuracy, three
-#               more topologies for the clients, and the programs for arm64 and Windows, under qemu and Wine
+#               more topologies for the clients, older Hardhats, and the programs for arm64 and Windows, under qemu and Wine
 #   --anvil     adds a run of the clients against anvil, which checks the tests
 #   --list      prints the selected steps instead of running them
 #
@@ -24,9 +24,9 @@ installs='clients-install pip recipes-install npm-install projects-install peers
 builds='tab build old check js-tracer'
 timed='rust upgrade machines page tabs web3-own arm64 windows'
 shared=('projects-on-one projects-on-three drop-in' clients-on-three clients-on-one clients-on-two-of-three clients-on-anvil npm
-    clients-on-branch clients-on-three-in-one recipes wheel plugin like measured accuracy month)
+    clients-on-branch clients-on-three-in-one recipes wheel plugin hardhats like measured accuracy month)
 second_tier='check lints tab tabs npm npm-install wheel old upgrade'
-weekly='js-tracer site accuracy clients-on-one clients-on-two-of-three clients-on-three-in-one arm64 windows'
+weekly='js-tracer site accuracy hardhats clients-on-one clients-on-two-of-three clients-on-three-in-one arm64 windows'
 known="$builds $installs $timed ${shared[*]}"
 
 # Prints the steps that prepare a step.
@@ -42,7 +42,7 @@ needs() {
     recipes) echo "$program pip recipes-install" ;;
     month) echo build ;;
     wheel) echo "$program" ;;
-    plugin | like) echo "$program projects-install peers-install" ;;
+    plugin | hardhats | like) echo "$program projects-install peers-install" ;;
     npm) echo tab build npm-install ;;
     projects-on-* | drop-in | accuracy) echo "$program projects-install" ;;
     measured | arm64 | windows) echo "$program projects-install pip" ;;
@@ -87,6 +87,7 @@ perform() {
         ;;
     measured) node tests/projects/alone.mjs measured/test.mjs measured/builds.test.mjs ;;
     plugin | like) node tests/projects/alone.mjs "$1/test.mjs" ;;
+    hardhats) node tests/projects/install.mjs plugin/versions && node tests/projects/alone.mjs plugin/versions/test.mjs ;;
     recipes) node --test tests/recipes/recipes.test.mjs ;;
     month) scripts/bench.sh --month --short ;;
     npm) node tests/npm/run.mjs ;;
