@@ -132,8 +132,7 @@ impl Router {
                 return message::encode(&(response, applied)).unwrap_or_default();
             }
             Ok((Request::Sign { number, hash }, _)) => {
-                let archive = &self.shared.archive;
-                Response::Signed(self.certifier.sign(archive, number, hash))
+                Response::Signed(self.certifier.sign(&self.shared.archive, number, hash))
             }
             Ok((Request::ChangeMembers { change, again }, _)) => {
                 Response::ChangeMembers(self.log.change_members(change, again).await)

@@ -122,7 +122,7 @@ async fn no_path_of_a_branch_leads_to_the_main_chain() {
         "/branch/b",
         "/branch/b/",
         "/branch/a/x",
-        "/branch//a",
+        "//branch//b",
     ] {
         let (status, body) = request(&servers, &format!("POST {path}"), mine).await;
         assert_eq!(status, 404, "{path}: {body}");

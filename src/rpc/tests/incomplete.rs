@@ -137,6 +137,7 @@ impl Bench {
             "hash" if takes_block_hash => self.block_hash.clone(),
             "hash" => self.transaction.clone(),
             "filter" | "trace filter" => json!({"fromBlock": "earliest", "toBlock": "latest"}),
+            _ if name == "debug_setHead" => json!("0x9"),
             "quantity" if name == "eth_feeHistory" => json!("0x20"),
             "quantity" | "number" if method.access == Access::Read => json!("0x0"),
             _ => fitting,

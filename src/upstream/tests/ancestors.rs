@@ -63,7 +63,7 @@ async fn a_cache_of_an_older_version_gives_its_slots_and_not_its_ancestors() {
         assert_eq!(ancestor(&client).await.unwrap(), RIGHT);
     }
     let stored = std::fs::read_to_string(path).unwrap();
-    assert!(stored.ends_with("]],\"bound\":true}\n"), "{stored}");
+    assert!(stored.contains("]],\"bound\":true,"), "{stored}");
 }
 
 #[tokio::test]

@@ -1,7 +1,7 @@
 //! Calls that share a request, and slots that share a call.
 
 use super::*;
-use futures::future::join_all;
+use futures::future::{FutureExt as _, join_all};
 
 /// Reads a hundred slots, each for a client of its own.
 async fn read_apart(client: &Client) {
@@ -9,6 +9,11 @@ async fn read_apart(client: &Client) {
         let facts = client.facts(AT, vec![FactKey::Slot(Address::ZERO, slot)]);
         assert_eq!(facts.await.unwrap().slots, [(Address::ZERO, slot, slot)]);
     });
+    let mut reads: Vec<_> = reads.map(Box::pin).collect();
+    // All begin before the server can respond.
+    for read in &mut reads {
+        assert!(read.now_or_never().is_none());
+    }
     join_all(reads).await;
 }
 

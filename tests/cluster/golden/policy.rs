@@ -76,7 +76,12 @@ async fn an_upgraded_cluster_keeps_its_settings() {
             node.start_through(&through);
         }
         let mut cluster = cluster.started().await;
-        let expected = stored_results(&cluster, 0).await;
+        let mut expected = stored_results(&cluster, 0).await;
+        for results in expected.as_object_mut().unwrap().values_mut() {
+            // 0.4.0 lacks these fields.
+            results[2]["forkChainId"] = json!(null);
+            results[2]["forkBlockNumber"] = json!(null);
+        }
         // Beside 0.4.0, this member's config gets the built-in accounts and mining, and lacks the configured chain.
         let added = cluster.add_bare_voter("node4").await;
         for node in 0..3 {

@@ -100,7 +100,7 @@ impl Speculation {
                 self.allowance = (self.allowance * 2).min(GUESSES_MAX / 2);
             }
             Some(_) => {
-                self.allowance = (self.allowance / 2).clamp(ROUND_KEYS_MIN, Self::FIRST_KEYS)
+                self.allowance = (self.allowance / 2).clamp(ROUND_KEYS_MIN, Self::FIRST_KEYS);
             }
             None => {}
         }

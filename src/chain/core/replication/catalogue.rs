@@ -227,7 +227,7 @@ impl Catalogue {
             return;
         }
         self.change(number, |listing| {
-            (listing.ttl_ms, listing.expires_at_ms) = (ttl_ms, expires_at_ms)
+            (listing.ttl_ms, listing.expires_at_ms) = (ttl_ms, expires_at_ms);
         });
     }
 

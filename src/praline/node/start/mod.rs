@@ -135,13 +135,8 @@ pub(crate) async fn start(
         shared.complete(member);
     }
     if let Some(member) = members.first() {
-        chains::create(
-            &shared.config,
-            member.backend(),
-            shared.root.is_none(),
-            printer,
-        )
-        .await?;
+        let is_alone = shared.root.is_none();
+        chains::create(&shared.config, member.backend(), is_alone, printer).await?;
     }
     Nodes::serve(Arc::new(shared), members, rows, dumps, continues).await
 }
