@@ -16,7 +16,6 @@ import { json } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { foundry, praline, root, start } from '../../tests/clients/lib/serve.mjs';
-import { forge } from '../../tests/projects/measured/projects.mjs';
 
 const PACKAGES = ['erc721a@4.3.0', '@openzeppelin/contracts@5.4.0', '@uniswap/v3-core@1.0.1', '@uniswap/v3-periphery@1.4.4', '@safe-global/safe-contracts@1.4.1', 'solady@0.1.26'];
 /** Long enough for concurrent requests to overlap. */
@@ -27,6 +26,7 @@ const directory = resolve(process.argv[2]);
 const load = createRequire(join(root, 'tests/clients/'));
 const { ContractFactory, JsonRpcProvider, ZeroAddress, toBeHex } = load('ethers');
 const hardhat = join(root, 'tests/projects/hardhat2');
+const forge = join(root, 'tests/projects/node_modules/@foundry-rs/forge-linux-amd64/bin/forge');
 const installed = (/** @type {string} */ path) => readFileSync(join(directory, 'node_modules', path), 'utf8');
 
 /** @typedef {{name: string, method: string, request: {from: string, to: string, data: string}}} Scene */

@@ -10,7 +10,7 @@ import { startNode, temporary } from '../node.mjs';
 
 export const OWNER = '0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266';
 const projects = join(root, 'tests/projects');
-export const forge = join(projects, 'node_modules/@foundry-rs/forge-linux-amd64/bin/forge');
+const forge = join(projects, 'node_modules/@foundry-rs/forge-linux-amd64/bin/forge');
 export const run = (command, args, cwd, env = {}) => promisify(execFile)(command, args, { cwd, env: { ...process.env, ...env } });
 
 /** The options of a test that needs forge. */
