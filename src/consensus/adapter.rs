@@ -29,9 +29,8 @@ use std::{
     sync::{Arc, Mutex, TryLockError},
 };
 
-type Meta = SnapshotMeta<crate::LeaderId, praline_types::MemberId, praline_types::Member>;
-type RaftSnapshot =
-    Snapshot<crate::LeaderId, praline_types::MemberId, praline_types::Member, SnapshotData>;
+type Meta = SnapshotMeta<crate::LeaderId, crate::type_config::RaftMembership>;
+type RaftSnapshot = Snapshot<crate::LeaderId, crate::type_config::RaftMembership, SnapshotData>;
 
 /// The maximum number of entries that are applied in one batch.
 const BATCH_MAX: usize = 64;

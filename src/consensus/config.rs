@@ -112,7 +112,7 @@ impl ConsensusConfig {
             // Followers get each entry as soon as it is queued for the disk, not after the whole batch of commands.
             broadcast_submitted_on_append: Some(true),
             // Keep the backoff short: retries to a stopped member are cheap, and a restarted one is needed at once.
-            backoff: "10ms 20ms 40ms ..80ms".to_owned(),
+            backoff: Some("10ms 20ms 40ms ..80ms".to_owned()),
             // A member that recovered from an empty disk has a shorter log than the leader recorded.
             allow_log_reversion: Some(!failpoint::is_enabled(Failpoint::ShorterLogRefused)),
             // A restarted leader must not lead without an election, because its state machine may be behind.

@@ -95,7 +95,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
             LinearizerOption::from(ReadPolicy::ReadIndex).with_wait_timeout(self.read_timeout);
         match self.raft.get_read_linearizer(option).await {
             Ok(linearizer) => {
-                let log_id = linearizer.read_log_id().log_id();
+                let log_id = *linearizer.read_log_id().log_id();
                 // openraft may credit an old response to a newer append, so confirm again (see `leader::quorum`).
                 if !failpoint::is_enabled(Failpoint::StaleAckConfirmsRead) {
                     let term = log_id.leader_id.term;

@@ -19,12 +19,14 @@ pub type LeaderId = leader_id_adv::LeaderId<Term, MemberId>;
 pub type LogId = openraft::LogId<LeaderId>;
 /// A member's vote.
 pub type Vote = openraft::impls::Vote<LeaderId>;
+/// The members and the voter sets, as an entry has them.
+pub(crate) type RaftMembership = openraft::Membership<MemberId, Member>;
 /// The content of an entry: a payload, a membership, or nothing.
-pub type EntryContent = openraft::EntryPayload<Payload, MemberId, Member>;
+pub type EntryContent = openraft::EntryPayload<Payload, RaftMembership>;
 /// An entry of the log.
 pub type Entry = openraft::Entry<LeaderId, EntryContent>;
 /// A membership and the entry that set it.
-pub type StoredMembership = openraft::StoredMembership<LeaderId, MemberId, Member>;
+pub type StoredMembership = openraft::StoredMembership<LeaderId, RaftMembership>;
 
 /// openraft's type configuration, for the runtime `RT`.
 #[derive(derive_more::Debug)]
@@ -36,6 +38,8 @@ impl<RT: AsyncRuntime> RaftTypeConfig for TypeConfig<RT> {
     type R = ();
     type NodeId = MemberId;
     type Node = Member;
+    type Membership = RaftMembership;
+    type MembershipEdit = openraft::ChangeMembers<MemberId, Member>;
     type Term = Term;
     type LeaderId = LeaderId;
     type Vote = Vote;

@@ -17,7 +17,7 @@ NAMES = ("types", "chain", "consensus", "net", "replica", "upstream", "solidity"
 # These have no API of their own: what `chain` exports of them counts as its items.
 PARTS = {"chain/core": "praline_chain_core", "chain/runs": "praline_chain_runs"}
 MEMBERS = {name: f"praline_{name}" for name in NAMES}
-MEMBERS |= {"simulator": "simulator", "histogram": "base2histogram", "praline": "praline"}
+MEMBERS |= {"simulator": "simulator", "praline": "praline"}
 # The argument for a type parameter of each name.
 ARGUMENTS = {"RT": "praline_net::Tokio"}
 

@@ -52,6 +52,6 @@ macro_rules! generated {
 }
 
 generated! {
-    "chain.rs" "consensus.rs" "histogram.rs" "net.rs" "praline.rs" "replica.rs" "rpc.rs" "simulator.rs"
+    "chain.rs" "consensus.rs" "net.rs" "praline.rs" "replica.rs" "rpc.rs" "simulator.rs"
     "solidity.rs" "tab.rs" "types.rs" "upstream.rs"
 }

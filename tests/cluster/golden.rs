@@ -419,6 +419,10 @@ async fn upgrade_under_load(old: &[String]) {
         cluster.nodes[node].until_it_votes().await;
         // The load continues with members of both versions.
         while cluster.nodes[node].balance(LOADED).await < before + 20 {}
+        // Until the last round, these are handovers between the versions, in both directions.
+        for next in [node, 2, node] {
+            hand_over(&cluster, next).await;
+        }
     }
     stop.store(true, Ordering::Relaxed);
     let (mut paid, mut perhaps) = (0, 0);
@@ -435,6 +439,34 @@ async fn upgrade_under_load(old: &[String]) {
         );
     }
     common_facts(&cluster).await;
+}
+
+/// Makes a node the leader by a handover that takes a single election. Under load, a successor may first be too slow.
+async fn hand_over(cluster: &Cluster, node: usize) {
+    let node = &cluster.nodes[node];
+    let term = async || {
+        node.ask("cluster_status", json!([])).await["term"]
+            .as_u64()
+            .unwrap()
+    };
+    let before = term().await;
+    let transfer = async || {
+        node.call("cluster_transferLeader", json!([node.name]))
+            .await
+            .is_ok()
+    };
+    assert!(
+        crate::harness::eventually(transfer).await,
+        "{}",
+        cluster.printed()
+    );
+    assert!(term().await <= before + 1, "{}", cluster.printed());
+    assert!(
+        crate::harness::eventually(
+            async || node.ask("cluster_leader", json!([])).await == node.name
+        )
+        .await
+    );
 }
 
 /// Returns the names, contents and times of all files below a directory.

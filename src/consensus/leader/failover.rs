@@ -1,6 +1,6 @@
 //! Replaces a disconnected leader as soon as its lease has expired.
 //!
-//! openraft waits for the lease and then for a random timeout, and checks its timers once per heartbeat. That suits an
+//! openraft waits for the lease and then for a random timeout. That suits an
 //! unresponsive leader. When a process exits, its peers see the closed connections at once, and can campaign in a fixed
 //! order instead. The next voter after the leader's id campaigns first, and the others follow one heartbeat apart.
 //!

@@ -12,11 +12,12 @@ use crate::{
     network::{
         message::{Request, Response, decode, encode},
         peers::MessageKind,
+        wire::Handover,
     },
     type_config::{LogId, Vote},
 };
 use futures::future::join_all;
-use openraft::{AsyncRuntime, async_runtime::WatchReceiver as _, raft::TransferLeaderRequest};
+use openraft::{AsyncRuntime, async_runtime::WatchReceiver as _};
 use praline_types::{
     MemberId, Role,
     failpoint::{self, Failpoint},
@@ -105,12 +106,16 @@ impl<RT: AsyncRuntime> Consensus<RT> {
     /// Tells a voter to start an election (Raft's `TimeoutNow`); returns whether it accepted.
     async fn request_election(&self, to: MemberId) -> bool {
         let (vote, matched) = self.vote_and_match(to);
-        let request = TransferLeaderRequest::new(vote, to, matched);
-        let request = encode(&Request::<RT>::TransferLeader(request), 64);
+        let request = Handover {
+            from: vote,
+            to,
+            last_log_id: matched,
+        };
+        let request = encode(&Request::TransferLeader(request), 64);
         let response = self.transport().send(to, MessageKind::Consensus, request);
         match RT::timeout(self.read_timeout(), response).await {
             Ok(Ok(response)) => matches!(
-                decode::<Response<RT>>(&response),
+                decode::<Response>(&response),
                 Ok(Response::TransferLeader(Ok(())))
             ),
             _ => false,

@@ -9,20 +9,20 @@
 //! task. If the leader fails in between, the cluster stays in joint consensus until the next leader proposes the last
 //! entry (see `leader::tasks`).
 //!
-//! Source: D. Ongaro, *Consensus: Bridging Theory and Practice* (2014), 3.10 (transfer) and 4.3 (joint consensus), the
-//! latter by openraft.
+//! Source: D. Ongaro, *Consensus: Bridging Theory and Practice* (2014), 3.10 (transfer) and 4.3 (joint consensus).
 
 use super::{MemberChange, Membership, MembershipError};
 use crate::{
     handle::Consensus,
     proposals::ProposeError,
-    type_config::{LogId, StoredMembership, TypeConfig},
+    type_config::{EntryContent, LogId, RaftMembership, StoredMembership, TypeConfig},
 };
 use futures::{channel::oneshot, future::join_all};
 use openraft::{
     AsyncRuntime, ChangeMembers, Instant as _,
     async_runtime::WatchReceiver,
     errors::{ChangeMembershipError, ClientWriteError, RaftError},
+    membership::RaftMembershipEdit as _,
     metrics::RaftServerMetrics,
     raft::Precondition,
     type_config::alias::WatchReceiverOf,
@@ -33,6 +33,7 @@ use praline_types::{
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
+    sync::Arc,
     time::Duration,
 };
 
@@ -318,16 +319,56 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         decided_on: Option<LogId>,
     ) -> Result<(), MembershipError> {
         let _changing = self.changing().try_lock().ok_or(MembershipError::Busy)?;
-        let unchanged = Precondition::LastMembershipLogId {
-            last_membership_log_id: decided_on,
+        let unchanged = |last_membership_log_id| {
+            [Precondition::LastMembershipLogId {
+                last_membership_log_id,
+            }]
         };
-        let done = self.raft().change_membership_if(change, true, [unchanged]);
+        let done = async {
+            let mut last = decided_on;
+            if let Some(joint) = self.joint_before(change.clone()) {
+                last = Some(
+                    self.raft()
+                        .append_membership(joint, EntryContent::Blank, unchanged(last))
+                        .await?
+                        .log_id,
+                );
+            }
+            self.raft()
+                .change_membership_if(change, true, unchanged(last))
+                .await
+        };
         match RT::timeout(COMMIT_TIMEOUT, done).await {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(RaftError::APIError(error))) => Err(refused::<RT>(&error)),
             Ok(Err(RaftError::Fatal(_))) => Err(MembershipError::Stopped(self.stop_reason())),
             Err(_) => Err(MembershipError::Uncertain),
         }
+    }
+
+    /// Returns the membership with the old and the new voters, if a change alters them. openraft would add or remove one
+    /// voter without it, but the recovery of a lost disk (`start::known_leaders`) is designed and tested for joint consensus.
+    fn joint_before(&self, change: ChangeMembers<MemberId, Member>) -> Option<RaftMembership> {
+        let stored = Arc::clone(
+            &self
+                .raft()
+                .server_metrics()
+                .borrow_watched()
+                .membership_config,
+        );
+        // openraft reports an impossible change when it is proposed.
+        let target = change.apply(stored.membership(), true).ok()?;
+        let (old, new) = (
+            stored.membership().get_joint_config().last()?,
+            target.get_joint_config().last()?,
+        );
+        let members: BTreeMap<_, _> = target
+            .nodes()
+            .map(|(id, member)| (*id, member.clone()))
+            .collect();
+        RaftMembership::new(vec![old.clone(), new.clone()], members)
+            .ok()
+            .filter(|_| old != new)
     }
 
     pub(crate) fn not_leader(&self) -> MembershipError {

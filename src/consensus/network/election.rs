@@ -7,13 +7,10 @@
 //!
 //! Source: E. Michael et al., *Recovering Shared Objects Without Stable Storage* (DISC 2017).
 
-use super::{Peer, Rpc, message::Request};
+use super::{Peer, Rpc, message::Request, wire::Candidacy};
 use crate::type_config::{TypeConfig, Vote};
 use futures::future::join_all;
-use openraft::{
-    AsyncRuntime,
-    raft::{VoteRequest, VoteResponse},
-};
+use openraft::{AsyncRuntime, raft::VoteResponse};
 use praline_types::MemberId;
 use std::time::Duration;
 
@@ -29,14 +26,12 @@ impl<RT: AsyncRuntime> Peer<RT> {
     /// Requests the peer's vote, and reports it as granted only if it is safe to count.
     pub(super) async fn confirmed_vote(
         &self,
-        request: VoteRequest<TypeConfig<RT>>,
+        request: Candidacy,
         timeout: Duration,
     ) -> Rpc<RT, VoteResponse<TypeConfig<RT>>> {
-        let request = &request;
         let ask = |voter| async move {
             let peer = self.outgoing.client(voter);
-            peer.request_vote(Request::Vote(request.clone()), timeout)
-                .await
+            peer.request_vote(Request::Vote(request), timeout).await
         };
         let mut response = ask(self.target).await?;
         if response.vote_granted {

@@ -1,6 +1,6 @@
 //! Sends heartbeats, and tolerates late responses.
 //!
-//! openraft waits one interval for each heartbeat's response and ignores later ones. After one lease without responses
+//! openraft sends no heartbeat while it waits for one, so each wait ends after one interval. After a lease without responses
 //! it rejects writes, so a slow but healthy peer could stop all writes. Here a heartbeat counts as acknowledged if the
 //! peer has acknowledged any append that was sent within the last election timeout. Beyond that, the leader pauses (see
 //! `leader::tasks`).
@@ -12,6 +12,7 @@ use super::{
     Peer, Rpc, SMALL_MESSAGE_BYTES,
     message::Request,
     peers::{MessageKind, PeerError},
+    wire::Appended,
 };
 use crate::{
     leader::quorum::Sent,
@@ -24,12 +25,12 @@ use futures::{
     stream::{BoxStream, FuturesUnordered},
 };
 use openraft::{
-    AsyncRuntime, OptionalSend,
-    raft::{AppendEntriesRequest, AppendEntriesResponse, StreamAppendResult},
+    AsyncRuntime, OptionalSend, RPCTypes,
+    raft::{AppendEntriesRequest, AppendResult},
 };
 use parking_lot::Mutex;
 use praline_types::failpoint::{self, Failpoint};
-use std::pin::pin;
+use std::{pin::pin, time::Duration};
 
 /// A heartbeat that got a response or timed out.
 struct Completed<I> {
@@ -69,28 +70,30 @@ impl<RT: AsyncRuntime> Heartbeats<RT> {
 pub(super) fn responses<RT, S>(
     peer: &mut Peer<RT>,
     input: S,
-) -> BoxStream<'_, Rpc<RT, StreamAppendResult<TypeConfig<RT>>>>
+    limit: Duration,
+) -> BoxStream<'_, Rpc<RT, AppendResult<TypeConfig<RT>>>>
 where
     RT: AsyncRuntime,
     S: Stream<Item = AppendEntriesRequest<TypeConfig<RT>>> + OptionalSend + Unpin + 'static,
 {
-    futures::stream::unfold((peer, input), |(peer, mut input)| async move {
+    futures::stream::unfold((peer, input), move |(peer, mut input)| async move {
         let append = input.next().await?;
-        let result = peer.heartbeat(append).await;
+        let result = RT::timeout(limit, peer.heartbeat(append)).await;
+        let result = result.unwrap_or_else(|_| Err(peer.timed_out(RPCTypes::AppendEntries, limit)));
         Some((result, (peer, input)))
     })
     .boxed()
 }
 
 impl<RT: AsyncRuntime> Peer<RT> {
-    /// Sends a heartbeat, and waits until there is a result for openraft, which applies its own timeout.
+    /// Sends a heartbeat, and waits until there is a result for openraft.
     async fn heartbeat(
         &mut self,
         append: AppendEntriesRequest<TypeConfig<RT>>,
-    ) -> Rpc<RT, StreamAppendResult<TypeConfig<RT>>> {
+    ) -> Rpc<RT, AppendResult<TypeConfig<RT>>> {
         let (leader, previous) = (append.vote.leader_id, append.prev_log_id);
         let sent = self.outgoing.acks.sending();
-        let request = Request::Append(append);
+        let request = Request::Append(append.into());
         let response = self.send(MessageKind::Consensus, &request, SMALL_MESSAGE_BYTES);
         let limit = self.outgoing.append_timeout;
         let response = RT::timeout(limit, response).map(move |response| Completed {
@@ -133,18 +136,21 @@ impl<RT: AsyncRuntime> Peer<RT> {
         leader: LeaderId,
         own: u64,
         previous: Option<LogId>,
-    ) -> Option<Rpc<RT, StreamAppendResult<TypeConfig<RT>>>> {
+    ) -> Option<Rpc<RT, AppendResult<TypeConfig<RT>>>> {
         let is_own = completed.sent.number() == own;
         let response = match self.read_append(completed.response?, leader, completed.sent) {
             Ok(response) => response,
             Err(error) => return is_own.then_some(Err(error)),
         };
         let holds = match &response {
-            AppendEntriesResponse::HigherVote(_) => true,
+            Appended::HigherVote(_) => true,
             // The follower has lost entries that it had acknowledged.
-            AppendEntriesResponse::Conflict => previous.is_some() && completed.previous == previous,
-            AppendEntriesResponse::Success | AppendEntriesResponse::PartialSuccess(_) => is_own,
+            Appended::Conflict => previous.is_some() && completed.previous == previous,
+            Appended::Success | Appended::PartialSuccess(_) => is_own,
         };
-        holds.then(|| Ok(response.into_stream_result(previous, previous)))
+        response
+            .into_result(previous, previous)
+            .filter(|_| holds)
+            .map(Ok)
     }
 }

@@ -14,19 +14,14 @@
 use super::{
     peers::{MessageKind, Transport},
     protocol::Versions,
+    wire::{Append, Appended, Ballot, Candidacy, Handover, HandoverRefusal},
 };
 use crate::{
     start::identity::ClusterId,
-    type_config::{LeaderId, LogId, StoredMembership, TypeConfig, Vote},
+    type_config::{LeaderId, LogId, StoredMembership, Vote},
 };
 use alloy::primitives::Bytes;
-use openraft::{
-    AsyncRuntime,
-    raft::{
-        AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, TransferLeaderRequest,
-        TransferLeaderResponse, VoteRequest, VoteResponse,
-    },
-};
+use openraft::AsyncRuntime;
 use praline_types::{
     LogIndex, Member, MemberId,
     failpoint::{self, Failpoint},
@@ -46,12 +41,11 @@ pub(crate) const PROBE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// A request from one member's consensus to another's.
 #[derive(Serialize, Deserialize)]
-#[serde(bound = "")]
-pub(crate) enum Request<RT: AsyncRuntime> {
-    Append(AppendEntriesRequest<TypeConfig<RT>>),
-    Vote(VoteRequest<TypeConfig<RT>>),
-    PreVote(VoteRequest<TypeConfig<RT>>),
-    TransferLeader(TransferLeaderRequest<TypeConfig<RT>>),
+pub(crate) enum Request {
+    Append(Append),
+    Vote(Candidacy),
+    PreVote(Candidacy),
+    TransferLeader(Handover),
     SnapshotChunk(SnapshotChunk),
     SnapshotEnd(SnapshotEnd),
     /// Requests the member's status.
@@ -62,13 +56,12 @@ pub(crate) enum Request<RT: AsyncRuntime> {
 
 /// The response to a request of the same name.
 #[derive(Serialize, Deserialize)]
-#[serde(bound = "")]
-pub(crate) enum Response<RT: AsyncRuntime> {
-    Append(AppendEntriesResponse<TypeConfig<RT>>),
-    Vote(VoteResponse<TypeConfig<RT>>),
-    TransferLeader(TransferLeaderResponse<TypeConfig<RT>>),
+pub(crate) enum Response {
+    Append(Appended),
+    Vote(Ballot),
+    TransferLeader(Result<(), HandoverRefusal>),
     SnapshotTaken,
-    SnapshotInstalled(SnapshotResponse<TypeConfig<RT>>),
+    SnapshotInstalled(Vote),
     /// The member could not serve the request, for this reason.
     Failed(String),
     Status(PeerStatus),
@@ -127,10 +120,10 @@ impl Probe {
         transport: &dyn Transport,
         id: MemberId,
     ) -> Option<Self> {
-        let request = encode(&Request::<RT>::Status, 1);
+        let request = encode(&Request::Status, 1);
         let response = transport.send(id, MessageKind::Consensus, request);
         let response = RT::timeout(PROBE_TIMEOUT, response).await.ok()?.ok()?;
-        Self::decode::<RT>(&response)
+        Self::decode(&response)
     }
 
     /// Returns whether the cluster has had a leader, that is, the log has grown past its first entry or its backup.
@@ -150,8 +143,8 @@ impl Probe {
     }
 
     /// Encodes the response.
-    pub(crate) fn encode<RT: AsyncRuntime>(&self) -> Bytes {
-        let status = Response::<RT>::Status(self.status.clone());
+    pub(crate) fn encode(&self) -> Bytes {
+        let status = Response::Status(self.status.clone());
         let bytes = postcard::to_extend(&status, Vec::new());
         let bytes = bytes.and_then(|bytes| postcard::to_extend(&self.details, bytes));
         let bytes = bytes.and_then(|bytes| postcard::to_extend(&self.voter_sets, bytes));
@@ -163,8 +156,8 @@ impl Probe {
     }
 
     /// Decodes a response.
-    pub(crate) fn decode<RT: AsyncRuntime>(bytes: &[u8]) -> Option<Self> {
-        let (response, rest) = postcard::take_from_bytes::<Response<RT>>(bytes).ok()?;
+    pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
+        let (response, rest) = postcard::take_from_bytes::<Response>(bytes).ok()?;
         let Response::Status(status) = response else {
             return None;
         };
@@ -227,13 +220,12 @@ pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, postcard::E
 #[cfg(any(test, feature = "fuzzing"))]
 #[allow(clippy::missing_panics_doc)]
 pub fn fuzz_messages(data: &[u8]) {
-    use openraft_rt_tokio::TokioRuntime as Tokio;
-    if let Ok(request) = decode::<Request<Tokio>>(data) {
+    if let Ok(request) = decode::<Request>(data) {
         let bytes = encode(&request, 0);
         assert!(
-            decode::<Request<Tokio>>(&bytes).is_ok(),
+            decode::<Request>(&bytes).is_ok(),
             "the encoded request is not readable"
         );
     }
-    drop(decode::<Response<Tokio>>(data));
+    drop(decode::<Response>(data));
 }

@@ -1,7 +1,7 @@
 //! Implements openraft's network over a [`Transport`]: pipelined appends, votes and chunked snapshots.
 //!
 //! This file has the client, with `pipeline`, `heartbeat` and `election`. `service` and `snapshot` are the receiving
-//! side. `message` is the wire format, `protocol` tracks its versions, and `peers` defines the transport.
+//! side. `message` and `wire` are the format, `protocol` tracks its versions, and `peers` defines the transport.
 //!
 //! *Invariants.* Appends to a peer are sent in order, without waiting for responses; heartbeats have their own stream.
 //! A request to an unreachable peer fails at once, and never counts as a vote.
@@ -14,6 +14,7 @@ mod pipeline;
 pub(crate) mod protocol;
 pub(crate) mod service;
 pub(crate) mod snapshot;
+pub(crate) mod wire;
 
 use crate::{
     adapter::SnapshotData,
@@ -25,7 +26,7 @@ use crate::{
         quorum::{Acks, Sent},
     },
     runtime::workers::Workers,
-    type_config::{LeaderId, TypeConfig, Vote},
+    type_config::{LeaderId, RaftMembership, TypeConfig, Vote},
 };
 use alloy::primitives::Bytes;
 use election::Election;
@@ -41,8 +42,8 @@ use openraft::{
     errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable},
     network::{RPCOption, RPCTypes},
     raft::{
-        AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendResult,
-        TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+        AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderRequest,
+        TransferLeaderResponse, VoteRequest, VoteResponse,
     },
     storage::Snapshot,
 };
@@ -57,9 +58,10 @@ use std::{
     },
     time::Duration,
 };
+use wire::Appended;
 
 type Rpc<RT, T> = Result<T, RPCError<TypeConfig<RT>>>;
-type RaftSnapshot = Snapshot<crate::LeaderId, MemberId, Member, SnapshotData>;
+type RaftSnapshot = Snapshot<LeaderId, RaftMembership, SnapshotData>;
 
 /// The approximate size of a message without entries, in bytes.
 const SMALL_MESSAGE_BYTES: usize = 128;
@@ -136,7 +138,7 @@ impl<RT: AsyncRuntime> Peer<RT> {
     fn send(
         &self,
         kind: MessageKind,
-        request: &Request<RT>,
+        request: &Request,
         capacity: usize,
     ) -> BoxFuture<'static, Result<Bytes, PeerError>> {
         if let Request::Append(append) = request {
@@ -158,10 +160,10 @@ impl<RT: AsyncRuntime> Peer<RT> {
         response: Result<Bytes, PeerError>,
         leader: LeaderId,
         sent: Sent<RT::Instant>,
-    ) -> Rpc<RT, AppendEntriesResponse<TypeConfig<RT>>> {
+    ) -> Rpc<RT, Appended> {
         match self.read(Ok(response), RPCTypes::AppendEntries)? {
             Response::Append(response) => {
-                if !matches!(response, AppendEntriesResponse::HigherVote(_)) {
+                if !matches!(response, Appended::HigherVote(_)) {
                     self.outgoing.acks.record_ack(leader, self.target, sent);
                 }
                 Ok(response)
@@ -182,11 +184,11 @@ impl<RT: AsyncRuntime> Peer<RT> {
     /// Requests a vote or a pre-vote.
     async fn request_vote(
         &self,
-        request: Request<RT>,
+        request: Request,
         timeout: Duration,
     ) -> Rpc<RT, VoteResponse<TypeConfig<RT>>> {
         match self.request(request, RPCTypes::Vote, timeout).await? {
-            Response::Vote(response) => Ok(response),
+            Response::Vote(ballot) => Ok(ballot.into_response()),
             _ => Self::unexpected(),
         }
     }
@@ -194,10 +196,10 @@ impl<RT: AsyncRuntime> Peer<RT> {
     /// Sends a small request and waits for the response.
     async fn request(
         &self,
-        request: Request<RT>,
+        request: Request,
         action: RPCTypes,
         timeout: Duration,
-    ) -> Rpc<RT, Response<RT>> {
+    ) -> Rpc<RT, Response> {
         let response = self.send(MessageKind::Consensus, &request, SMALL_MESSAGE_BYTES);
         let response = RT::timeout(timeout, response).await;
         self.read(response.map_err(|_| timeout), action)
@@ -208,7 +210,7 @@ impl<RT: AsyncRuntime> Peer<RT> {
         &self,
         response: Result<Result<Bytes, PeerError>, Duration>,
         action: RPCTypes,
-    ) -> Rpc<RT, Response<RT>> {
+    ) -> Rpc<RT, Response> {
         let bytes = response
             .map_err(|timeout| self.timed_out(action, timeout))?
             .map_err(|error| match error {
@@ -299,7 +301,7 @@ impl<RT: AsyncRuntime> Peer<RT> {
         let response = RT::timeout(SNAPSHOT_INSTALL_TIMEOUT, response).await;
         let response = response.map_err(|_| SNAPSHOT_INSTALL_TIMEOUT);
         match self.read(response, RPCTypes::InstallSnapshot)? {
-            Response::SnapshotInstalled(response) => Ok(response),
+            Response::SnapshotInstalled(vote) => Ok(SnapshotResponse::new(vote)),
             _ => Self::unexpected().map_err(StreamingError::from),
         }
     }
@@ -333,13 +335,16 @@ impl<RT: AsyncRuntime> RaftNetworkV2<TypeConfig<RT>> for Peer<RT> {
         &mut self,
         rpc: AppendEntriesRequest<TypeConfig<RT>>,
         _option: RPCOption,
-    ) -> Rpc<RT, AppendEntriesResponse<TypeConfig<RT>>> {
-        let (request, limit) = (Request::Append(rpc), self.outgoing.append_timeout);
+    ) -> Rpc<RT, AppendResult<TypeConfig<RT>>> {
+        let (previous, last) = (rpc.prev_log_id, rpc.last_log_id());
+        let (request, limit) = (Request::Append(rpc.into()), self.outgoing.append_timeout);
         match self
             .request(request, RPCTypes::AppendEntries, limit)
             .await?
         {
-            Response::Append(response) => Ok(response),
+            Response::Append(response) => response
+                .into_result(previous, last)
+                .map_or_else(Self::unexpected, Ok),
             _ => Self::unexpected(),
         }
     }
@@ -349,13 +354,13 @@ impl<RT: AsyncRuntime> RaftNetworkV2<TypeConfig<RT>> for Peer<RT> {
     fn stream_append<'s, S>(
         &'s mut self,
         input: S,
-        _option: RPCOption,
-    ) -> BoxFuture<'s, Rpc<RT, BoxStream<'s, Rpc<RT, StreamAppendResult<TypeConfig<RT>>>>>>
+        option: RPCOption,
+    ) -> BoxFuture<'s, Rpc<RT, BoxStream<'s, Rpc<RT, AppendResult<TypeConfig<RT>>>>>>
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig<RT>>> + OptionalSend + Unpin + 'static,
     {
         let responses = if self.sends_heartbeats {
-            heartbeat::responses(self, input)
+            heartbeat::responses(self, input, option.hard_ttl())
         } else {
             Pipeline::new(self, input).boxed()
         };
@@ -367,7 +372,7 @@ impl<RT: AsyncRuntime> RaftNetworkV2<TypeConfig<RT>> for Peer<RT> {
         rpc: VoteRequest<TypeConfig<RT>>,
         option: RPCOption,
     ) -> Rpc<RT, VoteResponse<TypeConfig<RT>>> {
-        self.confirmed_vote(rpc, option.hard_ttl()).await
+        self.confirmed_vote(rpc.into(), option.hard_ttl()).await
     }
 
     async fn pre_vote(
@@ -375,7 +380,7 @@ impl<RT: AsyncRuntime> RaftNetworkV2<TypeConfig<RT>> for Peer<RT> {
         rpc: VoteRequest<TypeConfig<RT>>,
         option: RPCOption,
     ) -> Rpc<RT, VoteResponse<TypeConfig<RT>>> {
-        self.request_vote(Request::PreVote(rpc), option.hard_ttl())
+        self.request_vote(Request::PreVote(rpc.into()), option.hard_ttl())
             .await
     }
 
@@ -409,12 +414,14 @@ impl<RT: AsyncRuntime> RaftNetworkV2<TypeConfig<RT>> for Peer<RT> {
         option: RPCOption,
     ) -> Rpc<RT, TransferLeaderResponse<TypeConfig<RT>>> {
         let timeout = option.hard_ttl();
-        let request = Request::TransferLeader(req);
+        let request = Request::TransferLeader(req.into());
         match self
             .request(request, RPCTypes::TransferLeader, timeout)
             .await?
         {
-            Response::TransferLeader(response) => Ok(response),
+            Response::TransferLeader(response) => {
+                Ok(response.map_err(wire::HandoverRefusal::into_error))
+            }
             _ => Self::unexpected(),
         }
     }

@@ -23,7 +23,7 @@ use openraft::{
     AsyncRuntime,
     errors::{RPCError, Unreachable},
     network::RPCTypes,
-    raft::{AppendEntriesRequest, AppendEntriesResponse, StreamAppendResult},
+    raft::{AppendEntriesRequest, AppendResult},
 };
 use std::{
     collections::VecDeque,
@@ -120,7 +120,7 @@ where
         let bytes = size(&append);
         self.bytes += bytes;
         let sent = self.peer.outgoing.acks.sending();
-        let (request, capacity) = (Request::Append(append), SMALL_MESSAGE_BYTES + bytes);
+        let (request, capacity) = (Request::Append(append.into()), SMALL_MESSAGE_BYTES + bytes);
         let response = if bytes > MAX_APPEND_BYTES {
             self.send_large(request, capacity)
         } else {
@@ -140,7 +140,7 @@ where
     /// Sends an append from another thread, because its encoding takes long enough to delay heartbeats.
     fn send_large(
         &self,
-        request: Request<RT>,
+        request: Request,
         capacity: usize,
     ) -> BoxFuture<'static, Result<Bytes, PeerError>> {
         let (workers, target) = (self.peer.outgoing.workers.clone(), self.peer.target);
@@ -185,17 +185,14 @@ where
         &self,
         response: Option<Result<Bytes, PeerError>>,
         append: &InFlight<RT>,
-    ) -> Rpc<RT, StreamAppendResult<TypeConfig<RT>>> {
+    ) -> Rpc<RT, AppendResult<TypeConfig<RT>>> {
         let timeout = self.peer.outgoing.append_timeout;
         let response =
             response.ok_or_else(|| self.peer.timed_out(RPCTypes::AppendEntries, timeout))?;
-        match (self.peer).read_append(response, append.leader, append.sent)? {
-            // An append without a previous entry cannot conflict.
-            AppendEntriesResponse::Conflict if append.previous.is_none() => {
-                Peer::<RT>::unexpected()
-            }
-            response => Ok(response.into_stream_result(append.previous, append.last)),
-        }
+        let response = (self.peer).read_append(response, append.leader, append.sent)?;
+        response
+            .into_result(append.previous, append.last)
+            .map_or_else(Peer::<RT>::unexpected, Ok)
     }
 }
 
@@ -211,7 +208,7 @@ where
     RT: AsyncRuntime,
     S: Stream<Item = AppendEntriesRequest<TypeConfig<RT>>> + Unpin,
 {
-    type Item = Rpc<RT, StreamAppendResult<TypeConfig<RT>>>;
+    type Item = Rpc<RT, AppendResult<TypeConfig<RT>>>;
 
     fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
         let this = &mut *self;

@@ -10,6 +10,7 @@ use super::{
     },
     peers::PeerService,
     snapshot::{Incoming, SnapshotSpool},
+    wire::{Append, Appended, Candidacy},
 };
 use crate::{
     adapter::{SnapshotData, StateMachine},
@@ -28,7 +29,6 @@ use futures::future::{BoxFuture, FutureExt};
 use openraft::{
     AsyncRuntime, Raft,
     async_runtime::WatchReceiver,
-    raft::AppendEntriesRequest,
     storage::{Snapshot, SnapshotMeta},
 };
 use parking_lot::Mutex;
@@ -105,13 +105,13 @@ impl<RT: AsyncRuntime> RaftService<RT> {
 
     /// Handles a request. A member of another cluster gets only status responses.
     async fn respond(self, from: MemberId, request: Bytes) -> Bytes {
-        let response = match postcard::take_from_bytes::<Request<RT>>(&request) {
-            Ok((Request::Status, _)) => return self.probe().encode::<RT>(),
+        let response = match postcard::take_from_bytes::<Request>(&request) {
+            Ok((Request::Status, _)) => return self.probe().encode(),
             Ok((Request::Propose(cluster), _)) => {
                 if !self.voting.can_vote() {
                     self.identity.propose(cluster);
                 }
-                return self.probe().encode::<RT>();
+                return self.probe().encode();
             }
             Ok((request, rest)) if is_same_cluster(self.identity.settled(), stamp_of(rest)) => {
                 self.dispatch(from, request).await
@@ -122,14 +122,16 @@ impl<RT: AsyncRuntime> RaftService<RT> {
         encode(&response, RESPONSE_BYTES)
     }
 
-    async fn dispatch(self, from: MemberId, request: Request<RT>) -> Response<RT> {
+    async fn dispatch(self, from: MemberId, request: Request) -> Response {
         let raft = &self.raft;
         if let Some(reason) = self.ending.0.get() {
             // openraft is stopping and accepts no more requests.
             return Response::Failed(reason.to_owned());
         }
+        let to_request =
+            |candidacy: Candidacy| candidacy.into_request(raft.metrics().borrow_watched().vote);
         match request {
-            Request::Append(AppendEntriesRequest { vote, .. })
+            Request::Append(Append { vote, .. })
             | Request::SnapshotEnd(SnapshotEnd { vote, .. })
                 if !self.voting.follows(&vote) =>
             {
@@ -144,14 +146,20 @@ impl<RT: AsyncRuntime> RaftService<RT> {
             Request::Vote(_) | Request::PreVote(_) if !self.voting.can_vote() => Response::Failed(
                 "rejecting RequestVote: vote state lost, recovery in progress".into(),
             ),
-            Request::Vote(vote) => to_response(raft.vote(vote).await, Response::Vote),
-            Request::PreVote(vote) => to_response(raft.pre_vote(vote).await, Response::Vote),
+            Request::Vote(vote) => to_response(
+                raft.vote(to_request(vote)).await.map(Into::into),
+                Response::Vote,
+            ),
+            Request::PreVote(vote) => to_response(
+                raft.pre_vote(to_request(vote)).await.map(Into::into),
+                Response::Vote,
+            ),
             Request::TransferLeader(_) if !self.voting.can_vote() => {
                 Response::Failed("a recovering member cannot lead".into())
             }
             Request::TransferLeader(transfer) => to_response(
-                raft.handle_transfer_leader(transfer).await,
-                Response::TransferLeader,
+                raft.handle_transfer_leader(transfer.into_request()).await,
+                |result| Response::TransferLeader(result.map_err(Into::into)),
             ),
             Request::SnapshotChunk(chunk) => self.store_chunk(from, &chunk),
             Request::SnapshotEnd(end) => self.install(from, end).await,
@@ -195,10 +203,11 @@ impl<RT: AsyncRuntime> RaftService<RT> {
         }
     }
 
-    async fn append(&self, append: AppendEntriesRequest<TypeConfig<RT>>) -> Response<RT> {
+    async fn append(&self, append: Append) -> Response {
         let (failure, progress) = &self.ending;
         let applied = conflict::applied_entries(&self.raft, progress, &append);
-        let result = self.raft.append_entries(append).await;
+        let result = self.raft.append_entries(append.into_request()).await;
+        let result = result.map(|result| Appended::of(&result));
         if let Ok(response) = &result
             && let Some(conflict) = conflict::find(&self.raft, applied, response).await
         {
@@ -225,7 +234,7 @@ impl<RT: AsyncRuntime> RaftService<RT> {
         }
     }
 
-    fn store_chunk(&self, from: MemberId, chunk: &SnapshotChunk) -> Response<RT> {
+    fn store_chunk(&self, from: MemberId, chunk: &SnapshotChunk) -> Response {
         match self.write_chunk(from, chunk) {
             Ok(()) => Response::SnapshotTaken,
             Err(error) => Response::Failed(format!("cannot store the snapshot: {error}")),
@@ -247,7 +256,7 @@ impl<RT: AsyncRuntime> RaftService<RT> {
         result
     }
 
-    async fn install(self, from: MemberId, end: SnapshotEnd) -> Response<RT> {
+    async fn install(self, from: MemberId, end: SnapshotEnd) -> Response {
         let incoming = {
             let mut incoming = self.incoming.lock();
             incoming.remove(&from)
@@ -271,17 +280,17 @@ impl<RT: AsyncRuntime> RaftService<RT> {
             snapshot: SnapshotData(source),
         };
         match self.raft.install_full_snapshot(end.vote, snapshot).await {
-            Ok(response) => Response::SnapshotInstalled(response),
+            Ok(response) => Response::SnapshotInstalled(response.vote),
             Err(fatal) => Response::Failed(fatal.to_string()),
         }
     }
 }
 
 /// Converts openraft's result to a response. An error means that openraft has stopped.
-fn to_response<RT: AsyncRuntime, T, E: std::error::Error>(
+fn to_response<T, E: std::error::Error>(
     result: Result<T, E>,
-    response: impl FnOnce(T) -> Response<RT>,
-) -> Response<RT> {
+    response: impl FnOnce(T) -> Response,
+) -> Response {
     result.map_or_else(|error| Response::Failed(error.to_string()), response)
 }
 

@@ -37,11 +37,11 @@ impl Manual {
             .collect()
     }
 
-    fn respond_to_append(&self, index: usize, response: AppendEntriesResponse<Config>) {
+    fn respond_to_append(&self, index: usize, response: Appended) {
         self.respond(index, &Response::Append(response));
     }
 
-    fn respond(&self, index: usize, response: &Response<Tokio>) {
+    fn respond(&self, index: usize, response: &Response) {
         let sender = self.sent.lock().unwrap()[index].1.take().unwrap();
         // The receiver may be dropped.
         let _ = sender.send(Ok(encode(response, SMALL_MESSAGE_BYTES)));
@@ -62,7 +62,7 @@ impl Transport for Manual {
             sent.len() - 1
         };
         if self.agrees {
-            self.respond_to_append(index, AppendEntriesResponse::Success);
+            self.respond_to_append(index, Appended::Success);
         }
         async move { response.await.unwrap_or(Err(PeerError::Lost(to))) }.boxed()
     }
@@ -181,13 +181,13 @@ async fn a_response_confirms_nothing_that_was_sent_later() {
     let mut responses = peer.stream_append(appends, option()).await.unwrap();
     assert!(responses.next().now_or_never().is_none());
     assert_eq!(acks.last_sent(), 2);
-    transport.respond_to_append(0, AppendEntriesResponse::Success);
+    transport.respond_to_append(0, Appended::Success);
     assert_eq!(
         responses.next().await.unwrap().unwrap(),
         Ok(Some(log_id(10)))
     );
     assert_eq!(acked(&acks), Some(1));
-    transport.respond_to_append(1, AppendEntriesResponse::Success);
+    transport.respond_to_append(1, Appended::Success);
     assert_eq!(
         responses.next().await.unwrap().unwrap(),
         Ok(Some(log_id(10)))
@@ -203,7 +203,7 @@ async fn a_member_that_follows_another_leader_confirms_nothing() {
     let appends = stream::iter([empty(10, 10)]);
     let mut responses = peer.stream_append(appends, option()).await.unwrap();
     assert!(responses.next().now_or_never().is_none());
-    transport.respond_to_append(0, AppendEntriesResponse::HigherVote(Vote::new(2, 2)));
+    transport.respond_to_append(0, Appended::HigherVote(Vote::new(2, 2)));
     assert!(responses.next().await.unwrap().unwrap().is_err());
     assert_eq!(acked(&acks), None);
 }
@@ -226,14 +226,14 @@ async fn a_large_entry_is_sent_alone_and_does_not_delay_heartbeats() {
         expected.push(kind);
         assert!(responses.next().now_or_never().is_none());
         assert_eq!(transport.kinds(), expected);
-        transport.respond_to_append(index, AppendEntriesResponse::Success);
+        transport.respond_to_append(index, Appended::Success);
         assert!(responses.next().await.unwrap().unwrap().is_ok());
     }
     assert!(responses.next().await.is_none());
 }
 
 /// Sends a heartbeat and returns the result that openraft gets.
-async fn heartbeat(peer: &mut Peer<Tokio>) -> StreamAppendResult<Config> {
+async fn heartbeat(peer: &mut Peer<Tokio>) -> AppendResult<Config> {
     let heartbeat = stream::iter([empty(10, 10)]);
     let mut responses = peer.stream_append(heartbeat, option()).await.unwrap();
     responses.next().await.unwrap().unwrap()
@@ -244,19 +244,19 @@ async fn a_late_heartbeat_response_keeps_the_leadership_and_confirms_no_read() {
     let transport = Arc::new(Manual::default());
     let (mut peers, acks) = peers(&transport, Duration::from_mins(1));
     let mut peer = peers.new_heartbeat_client(2, &member()).await;
-    // Without any response, only openraft's timeout ends the wait.
+    // Without any response, only a timeout ends the wait.
     let limit = Duration::from_millis(50);
     assert!(
         tokio::time::timeout(limit, heartbeat(&mut peer))
             .await
             .is_err()
     );
-    transport.respond_to_append(0, AppendEntriesResponse::Success);
+    transport.respond_to_append(0, Appended::Success);
     assert_eq!(heartbeat(&mut peer).await, Ok(Some(log_id(10))));
     assert_eq!(acked(&acks), Some(1));
     assert_eq!(acks.last_sent(), 2);
     // A new leader is reported even by a late response.
-    transport.respond_to_append(1, AppendEntriesResponse::HigherVote(Vote::new(2, 2)));
+    transport.respond_to_append(1, Appended::HigherVote(Vote::new(2, 2)));
     assert!(heartbeat(&mut peer).await.is_err());
 }
 
@@ -272,7 +272,7 @@ async fn responses_beyond_the_election_timeout_do_not_count() {
             .await
             .is_err()
     );
-    transport.respond_to_append(0, AppendEntriesResponse::Success);
+    transport.respond_to_append(0, Appended::Success);
     assert!(
         tokio::time::timeout(limit, heartbeat(&mut peer))
             .await
@@ -285,7 +285,7 @@ async fn responses_beyond_the_election_timeout_do_not_count() {
 #[tokio::test]
 async fn a_vote_that_was_lost_meanwhile_completes_no_majority() {
     let (vote, limit) = (Vote::new(5, 1), Duration::from_mins(1));
-    let granted = Response::Vote(VoteResponse::new(vote, None, true));
+    let granted = Response::Vote(VoteResponse::<Config>::new(vote, None, true).into());
     let recovering = Response::Failed("vote state lost".into());
     for (second_response, is_counted) in [(&granted, true), (&recovering, false)] {
         let transport = Arc::new(Manual::default());
@@ -332,4 +332,16 @@ async fn a_snapshot_is_neither_read_nor_kept_while_its_peer_is_away() {
     transport.is_away.store(false, Ordering::Relaxed);
     assert!(matches!(sending.await, Err(StreamingError::Timeout(_))));
     assert_eq!(transport.kinds(), []);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_lost_heartbeat_does_not_hold_up_the_next_one() {
+    let (mut peers, _) = peers(&Arc::default(), Duration::from_mins(1));
+    let mut peer = peers.new_heartbeat_client(2, &member()).await;
+    let mut responses = peer
+        .stream_append(stream::iter([empty(10, 10)]), option())
+        .await
+        .unwrap();
+    let ended = tokio::time::timeout(option().hard_ttl() * 2, responses.next()).await;
+    assert!(matches!(ended, Ok(Some(Err(RPCError::Timeout(_))))));
 }

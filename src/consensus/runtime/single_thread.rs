@@ -85,6 +85,14 @@ impl<E: LocalExecutor> openraft::Instant for Instant<E> {
     fn now() -> Self {
         Self(E::now(), PhantomData)
     }
+
+    fn checked_add(&self, duration: Duration) -> Option<Self> {
+        Some(Self(self.0.checked_add(duration)?, PhantomData))
+    }
+
+    fn checked_sub(&self, duration: Duration) -> Option<Self> {
+        Some(Self(self.0.checked_sub(duration)?, PhantomData))
+    }
 }
 
 /// The error of an elapsed timeout or a dropped task.

@@ -284,7 +284,7 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
         let differ: Vec<MemberId> = differ.map(|(id, _)| *id).collect();
         if is_proposer {
             let proposals = differ.iter().map(|id| {
-                let request = encode(&Request::<RT>::Propose(own), 40);
+                let request = encode(&Request::Propose(own), 40);
                 let response = self.transport.send(*id, MessageKind::Consensus, request);
                 RT::timeout(PROBE_TIMEOUT, response)
             });

@@ -8,14 +8,11 @@ use super::restored::is_restored_entry;
 use crate::{
     adapter::StateMachine,
     failure::Failure,
+    network::wire::{Append, Appended},
     progress::Progress,
     type_config::{LogId, TypeConfig},
 };
-use openraft::{
-    AsyncRuntime, Raft,
-    async_runtime::WatchReceiver,
-    raft::{AppendEntriesRequest, AppendEntriesResponse},
-};
+use openraft::{AsyncRuntime, Raft, async_runtime::WatchReceiver};
 use praline_types::failpoint::{self, Failpoint};
 
 /// The leader has another entry at an applied index.
@@ -36,7 +33,7 @@ pub(crate) struct Conflict {
 pub(crate) fn applied_entries<RT: AsyncRuntime>(
     raft: &Raft<TypeConfig<RT>, StateMachine>,
     progress: &Progress,
-    append: &AppendEntriesRequest<TypeConfig<RT>>,
+    append: &Append,
 ) -> Vec<LogId> {
     let Some(applied) = progress.applied() else {
         return Vec::new();
@@ -55,12 +52,12 @@ pub(crate) fn applied_entries<RT: AsyncRuntime>(
 pub(crate) async fn find<RT: AsyncRuntime>(
     raft: &Raft<TypeConfig<RT>, StateMachine>,
     entries: Vec<LogId>,
-    response: &AppendEntriesResponse<TypeConfig<RT>>,
+    response: &Appended,
 ) -> Option<Conflict> {
     // A stale leader (`HigherVote`) may have entries that were never committed, which is no conflict.
     if entries.is_empty()
         || failpoint::is_enabled(Failpoint::DivergedHistoryAccepted)
-        || matches!(response, AppendEntriesResponse::HigherVote(_))
+        || matches!(response, Appended::HigherVote(_))
     {
         return None;
     }

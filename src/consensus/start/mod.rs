@@ -53,7 +53,7 @@ use crate::{
 use bootstrap::Bootstrap;
 use futures::future::select;
 use identity::{ClusterRecord, Identity, Stamped};
-use openraft::{AsyncRuntime, Raft, errors::Fatal, storage::RaftLogStorage};
+use openraft::{AsyncRuntime, Raft, storage::RaftLogStorage};
 use parking_lot::Mutex;
 use praline_types::{
     Member, MemberId, Term,
@@ -319,10 +319,7 @@ async fn wait_for_lease<RT: AsyncRuntime>(
     raft.runtime_config().elect(true);
 }
 
-fn storage_failure<RT: AsyncRuntime>(
-    failure: &Failure,
-    fatal: &Fatal<TypeConfig<RT>>,
-) -> ConsensusError {
+fn storage_failure(failure: &Failure, fatal: &dyn std::error::Error) -> ConsensusError {
     ConsensusError::Storage(
         failure
             .get()

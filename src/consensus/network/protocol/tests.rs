@@ -45,7 +45,7 @@ impl Transport for Members {
                 membership_leader: None,
                 protocols: self.1.clone(),
             };
-            probe.encode::<Tokio>()
+            probe.encode()
         });
         ready(response.ok_or(PeerError::Unreachable(to))).boxed()
     }

@@ -95,8 +95,8 @@ async fn member(transport: &Arc<TestTransport>) -> (Consensus<Tokio>, List) {
 }
 
 /// Sends entries of member 2, the leader of term 3, and returns the response.
-async fn append(transport: &TestTransport, before: LogId, entries: Vec<Entry>) -> Response<Tokio> {
-    let request = Request::<Tokio>::Append(AppendEntriesRequest {
+async fn append(transport: &TestTransport, before: LogId, entries: Vec<Entry>) -> Response {
+    let request = Request::Append(Append {
         vote: Vote::new_committed(3, 2),
         prev_log_id: Some(before),
         entries,
@@ -128,10 +128,7 @@ async fn a_member_accepts_a_repeated_append_of_applied_entries() {
     let (consensus, _) = member(&transport).await;
     let entries = vec![entry(2, 1), entry(2, 2), entry(3, 3)];
     let response = append(&transport, log_id(0, 0, 0), entries).await;
-    assert!(matches!(
-        response,
-        Response::Append(AppendEntriesResponse::Success)
-    ));
+    assert!(matches!(response, Response::Append(Appended::Success)));
     assert_eq!(consensus.fatal(), None);
     consensus.shutdown().await;
 }
