@@ -71,6 +71,13 @@ impl Config {
         self.chain = spec;
     }
 
+    /// Returns whether the file or a flag sets a key.
+    pub(crate) fn is_written(&self, table: &str, key: &str) -> bool {
+        self.written
+            .get(table)
+            .is_some_and(|keys| keys.get(key).is_some())
+    }
+
     /// Returns the chain spec for a replica, whose released constructor takes the rule for shared seconds from there.
     pub(crate) fn replica_rules(&self) -> Arc<ChainSpec> {
         let mut rules = self.rules();

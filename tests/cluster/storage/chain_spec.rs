@@ -292,3 +292,36 @@ async fn a_chain_keeps_its_first_spec_without_the_record_of_its_cluster() {
     assert_eq!(accounts.as_array().unwrap().len(), 3);
     assert_eq!(node.head().await["number"], "0x1");
 }
+
+#[tokio::test]
+async fn a_start_that_names_no_hardfork_uses_the_stored_one() {
+    for (hardfork, nodes) in [("berlin", 1), ("prague", 3), ("amsterdam", 1)] {
+        let (dir, mut seen) = (tempfile::tempdir().unwrap(), Vec::new());
+        for flags in [
+            &["--data-dir=data", "--hardfork", hardfork][..],
+            &["--data-dir=data"],
+        ] {
+            let mut node = crate::harness::Running::start(dir.path(), nodes, flags).await;
+            node.ask("evm_mine", json!([])).await;
+            let block = node
+                .ask("eth_getBlockByNumber", json!(["latest", false]))
+                .await;
+            assert_eq!(quantity(&block["number"]), seen.len() as u128 + 1);
+            seen.push((
+                node.ask("anvil_nodeInfo", json!([])).await["hardFork"].take(),
+                block["gasLimit"].clone(),
+            ));
+            node.stop().await;
+        }
+        assert!(
+            seen[0] == seen[1] && seen[1].0.as_str().unwrap().eq_ignore_ascii_case(hardfork),
+            "{seen:?}"
+        );
+        let named = run(
+            dir.path(),
+            ["--data-dir=data", "--port=0", "--hardfork=bpo2"],
+        )
+        .await;
+        assert_refused(&named, 1, &["asks for bpo2"]);
+    }
+}

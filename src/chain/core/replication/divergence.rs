@@ -52,7 +52,9 @@ impl fmt::Display for Divergence {
             write!(f, " (transaction {hash})")?;
         }
         f.write_str(
-            "; keep its data directory for a bug report, and restart it with an empty one, which is synced from the cluster",
+            "; keep its data directory, which may be the only copy of the chain, and report this as a bug. After an upgrade, use the \
+             earlier version to dump the chain. Only if a majority of the cluster still runs, restart this node with an empty \
+             directory, which is synced from the cluster",
         )
     }
 }

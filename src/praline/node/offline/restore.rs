@@ -16,7 +16,7 @@ use crate::{
     node::{
         NodeError,
         dir::{data_dir::NodeDir, generated::store_keys, mnemonic, survey::DirSurvey},
-        start::settings::{self, Difference, difference, follow_config, keep_earlier_reading},
+        start::settings::{self, Difference, difference, follow_config, keep_earlier_meaning},
     },
     telemetry::{Printer, Progress},
 };
@@ -302,7 +302,7 @@ async fn write_or_clean_up(
 /// start to start follow the config from the first start on; see `start::settings`.
 fn adopt_spec(path: &Path, config: &mut Config, manifest: &Manifest) -> Result<(), RestoreError> {
     config.settle_genesis_time(manifest.rules.genesis.timestamp);
-    keep_earlier_reading(config, &manifest.rules);
+    keep_earlier_meaning(config, &manifest.rules);
     if let Some(Difference { what, made, asked }) = difference(&manifest.rules, &config.chain) {
         return Err(RestoreError::OtherRules {
             path: path.to_owned(),

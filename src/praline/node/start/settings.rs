@@ -25,7 +25,7 @@ use praline_chain::{
     accounts::DevAccount,
     command::{Cheat, SettingsChange, StartStep, Write},
     policy::spec::{self, account_changes, addresses, setting_changes},
-    spec::{ChainSpec, GenesisAccount},
+    spec::{ChainSpec, GenesisAccount, GenesisSpec, Hardfork},
 };
 use praline_replica::{
     Replica,
@@ -121,7 +121,7 @@ pub(in crate::node) fn resume(
     first: &InitialSpec<'_>,
 ) -> Result<Changes, NodeError> {
     let mut spec = first.spec(&config.chain)?;
-    keep_earlier_reading(config, &spec);
+    keep_earlier_meaning(config, &spec);
     let asked = config.chain.clone();
     if let Some(Difference { what, made, asked }) = difference(&spec, &asked) {
         return Err(NodeError::OtherChain {
@@ -156,8 +156,42 @@ pub(in crate::node) fn resume(
     Ok(Changes { change, stored })
 }
 
+/// Lets a config mean what it meant when the chain `made` began, although defaults may have changed since.
+pub(in crate::node) fn keep_earlier_meaning(config: &mut Config, made: &ChainSpec) {
+    keep_hardfork(config, made);
+    keep_earlier_reading(config, made);
+}
+
+/// Gives a config that names no hardfork the stored one, with the defaults that follow from it.
+fn keep_hardfork(config: &mut Config, made: &ChainSpec) {
+    let [has_hardfork, has_gas_limit, has_difficulty] =
+        ["hardfork", "gas_limit", "difficulty"].map(|key| config.is_written("chain", key));
+    let (asked, stored) = (&mut config.chain, made.genesis_rules().fork);
+    // A genesis file in geth's format has a schedule of its own, and the library's config has no written keys.
+    let is_default = !has_hardfork
+        && asked.genesis.system_contracts
+        && asked.genesis_rules().fork == Hardfork::LATEST;
+    if !is_default
+        || stored == Hardfork::LATEST
+        || !made.genesis.system_contracts
+        || asked.forks.family != made.forks.family
+    {
+        return;
+    }
+    asked.forks.clone_from(&made.forks);
+    if !has_gas_limit {
+        asked.genesis.gas_limit = GenesisSpec::gas_limit_at(stored);
+    }
+    // The default hardfork has ignored a written difficulty.
+    asked.genesis.difficulty = if has_difficulty {
+        made.genesis.difficulty
+    } else {
+        GenesisSpec::difficulty_at(stored)
+    };
+}
+
 /// Gives the genesis file the meaning that it had in version 0.2.0, if the chain `made` began with that.
-pub(in crate::node) fn keep_earlier_reading(config: &mut Config, made: &ChainSpec) {
+fn keep_earlier_reading(config: &mut Config, made: &ChainSpec) {
     let asked = &config.chain;
     let is_earlier = |earlier: &&ChainSpec| {
         asked.genesis.system_contracts
