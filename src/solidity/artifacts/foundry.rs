@@ -125,6 +125,25 @@ impl FoundryConfig {
         variable.or_else(|| Some(self.values(key).next()?.as_str()?.to_owned()))
     }
 
+    /// Returns the directories of sources and libraries, with the targets of remappings.
+    pub(super) fn source_dirs(&self, project: &Path) -> Vec<String> {
+        let remappings = fs::read_to_string(project.join("remappings.txt")).unwrap_or_default();
+        let lists = ["libs", "allow_paths", "include_paths", "remappings"]
+            .into_iter()
+            .filter_map(|key| self.values(key).next()?.as_array());
+        let entries = lists
+            .flatten()
+            .filter_map(Value::as_str)
+            .chain(remappings.lines());
+        let dirs = entries.filter_map(|entry| Some(entry.rsplit('=').next()?.trim().to_owned()));
+        dirs.chain(
+            ["src", "test", "script"]
+                .into_iter()
+                .filter_map(|key| self.path(key)),
+        )
+        .collect()
+    }
+
     /// Returns the URLs in `rpc_endpoints` by their names. Their variables are not replaced yet.
     pub fn endpoints(&self) -> BTreeMap<&str, Vec<&str>> {
         const KEY: &str = "rpc_endpoints";

@@ -3,7 +3,10 @@
 //! The configs of Hardhat and Truffle are programs and cannot be parsed. So Hardhat's directory is recognized by its
 //! `build-info/`, and Truffle's has its default name.
 
-use super::foundry::{CONFIG as FOUNDRY_CONFIG, FoundryConfig};
+use super::{
+    foundry::{CONFIG as FOUNDRY_CONFIG, FoundryConfig},
+    sources::PROJECT_DEPTH,
+};
 use std::{
     fs,
     path::{self, Path, PathBuf},
@@ -18,6 +21,8 @@ const TRUFFLE_DIR: &str = "build/contracts";
 const BUILDS_DIR: &str = "build-info";
 const CACHE_FILE: &str = "solidity-files-cache.json";
 
+const SOURCE_EXTENSIONS: [&str; 4] = ["sol", "vy", "vyi", "yul"];
+
 /// A directory of artifacts, with the places that belong to it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Layout {
@@ -29,6 +34,8 @@ pub(super) struct Layout {
     pub(super) cache: Option<PathBuf>,
     /// The directories of tests and scripts that a config names, from the project's root.
     private: Vec<String>,
+    /// The directories from which a config lets the compiler read, beside the project.
+    libraries: Vec<PathBuf>,
 }
 
 /// Returns the nearest directory with a config of Foundry, Hardhat or Truffle, from `start` upwards.
@@ -104,6 +111,11 @@ impl Layout {
             private: private
                 .filter(|dir| !sources.starts_with(project.join(dir)))
                 .collect(),
+            libraries: config
+                .source_dirs(project)
+                .iter()
+                .map(|dir| without_dots(&plain.project.join(dir)))
+                .collect(),
             ..plain
         })
     }
@@ -121,6 +133,29 @@ impl Layout {
         all
     }
 
+    /// Returns whether a file may be read as a source. An artifact can name any path, and anyone with a token gets the text.
+    pub(super) fn may_have_source(&self, file: &Path) -> bool {
+        let file = without_dots(file);
+        let is_source = file
+            .extension()
+            .is_some_and(|own| SOURCE_EXTENSIONS.iter().any(|known| own == *known));
+        let packages = self.project.ancestors().map(|dir| dir.join("node_modules"));
+        // Without a config, the project's root is one of the directories above the artifacts.
+        let roots = self.project.ancestors().take(if is_project(&self.project) {
+            1
+        } else {
+            PROJECT_DEPTH - 1
+        });
+        let roots = roots
+            .filter(|dir| dir.parent().is_some())
+            .map(Path::to_owned);
+        is_source
+            && roots
+                .chain(packages)
+                .chain(self.libraries.iter().cloned())
+                .any(|dir| file.starts_with(dir))
+    }
+
     /// Returns whether a source is a test or a script, by its path from the project's root.
     pub(super) fn is_private(&self, path: &str) -> bool {
         let mut dirs = self
@@ -131,6 +166,19 @@ impl Layout {
         is_test_or_script(path)
             || dirs.any(|dir| Path::new(path).starts_with(dir.trim_start_matches("./")))
     }
+}
+
+/// Resolves `..` without following links, which package managers put into a project.
+fn without_dots(path: &Path) -> PathBuf {
+    let mut plain = PathBuf::new();
+    for part in path.components() {
+        if part == path::Component::ParentDir {
+            plain.pop();
+        } else {
+            plain.push(part);
+        }
+    }
+    plain
 }
 
 /// Returns the directory with `build-info/`, at most two levels below the project. Foundry's `out/` has one, too, so
@@ -158,4 +206,41 @@ fn dirs(parent: &Path) -> impl Iterator<Item = PathBuf> + use<> {
         !is_foreign && entry.file_type().is_ok_and(|kind| kind.is_dir())
     });
     own.map(|entry| entry.path()).filter(|dir| !is_project(dir))
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::*;
+
+    #[test]
+    fn only_sources_of_the_project_and_its_libraries_may_be_read() {
+        let dir = tempfile::tempdir().unwrap();
+        let project = dir.path().canonicalize().unwrap().join("app");
+        std::fs::create_dir(&project).unwrap();
+        std::fs::write(
+            project.join(FOUNDRY_CONFIG),
+            "[profile.default]\nlibs = ['../lib']",
+        )
+        .unwrap();
+        std::fs::write(project.join("remappings.txt"), "shared/=../shared/\n").unwrap();
+        let layout = Layout::of_foundry(&project).unwrap();
+        for path in [
+            "src/A.sol",
+            "../lib/A.sol",
+            "../shared/A.vy",
+            "../node_modules/a/A.sol",
+        ] {
+            assert!(layout.may_have_source(&project.join(path)), "{path}");
+        }
+        for path in [
+            ".env",
+            "notes.txt",
+            "../other/A.sol",
+            "../lib/../A.sol",
+            "/elsewhere/A.sol",
+        ] {
+            assert!(!layout.may_have_source(&project.join(path)), "{path}");
+        }
+    }
 }

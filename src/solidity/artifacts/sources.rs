@@ -17,7 +17,7 @@ use std::{
 };
 
 /// The number of directories from that of the artifacts upwards in which sources are searched, if no config has them.
-const PROJECT_DEPTH: usize = 4;
+pub(super) const PROJECT_DEPTH: usize = 4;
 
 /// The used fields of the compiler's output for a contract.
 #[derive(Default, Deserialize)]
@@ -153,7 +153,7 @@ impl Artifacts {
             .filter_map(|(path, _)| self.build(&path).ok()?)
     }
 
-    /// Returns the text of a source, if it has the hash of the compiled text. So an artifact can name no secret.
+    /// Returns the text of a source of the project or its libraries, if it has the hash of the compiled text.
     fn source(&self, path: &str, hash: &str) -> Option<String> {
         let (root, project) = (self.root().canonicalize().ok()?, &self.layout.project);
         let dirs = root
@@ -164,6 +164,7 @@ impl Artifacts {
         let elsewhere = dirs.filter_map(|dir| Some(dir.join(inside.as_ref()?)));
         std::iter::once(project.join(path))
             .chain(elsewhere)
+            .filter(|place| self.layout.may_have_source(place))
             .find_map(|place| {
                 let text = read_file(&place, path, self.limit).ok()?;
                 let text = String::from_utf8(text).ok()?;
