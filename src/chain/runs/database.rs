@@ -6,6 +6,8 @@
 //!
 //! *Invariant.* The state below is never written.
 
+mod timeline;
+
 use super::cancel::Cancellable;
 use alloy::primitives::{
     Address, B256, U256,
@@ -23,6 +25,8 @@ use revm::{
     state::{Account, AccountInfo as RevmAccountInfo},
 };
 use std::collections::BTreeMap;
+use timeline::Moment;
+pub(crate) use timeline::Timeline;
 
 /// The inspector of a run. With a type for each inspector, revm would be compiled once for each.
 pub(crate) type AnyInspector<'i, 'a> = &'i mut dyn Inspector<EthEvmContext<StateDatabase<'a>>>;
@@ -39,6 +43,8 @@ pub(crate) struct StateDatabase<'a> {
     state: &'a dyn StateRead,
     hash_of_block: BlockHashes<'a>,
     cancel: &'a CancelFlag,
+    /// The changes of earlier transactions, if a kept replay has them. They lie between `state` and the other fields.
+    earlier: Option<Moment>,
     accounts: AddressMap<Option<RevmAccountInfo>>,
     slots: AddressMap<HashMap<U256, U256>>,
     /// The number of slots of all accounts in `slots`.
@@ -67,6 +73,7 @@ impl<'a> StateDatabase<'a> {
             state,
             hash_of_block,
             cancel,
+            earlier: None,
             accounts: AddressMap::default(),
             slots: AddressMap::default(),
             slot_count: 0,
@@ -135,14 +142,31 @@ impl<'a> StateDatabase<'a> {
         self.slots.get(&address)?.get(&slot).copied()
     }
 
-    /// Returns the account's slots that were read or written.
+    /// Returns the account's slots that were read or written, without those of a kept replay.
     pub(crate) fn known_slots(&self, address: Address) -> impl Iterator<Item = (U256, U256)> + '_ {
         let known = self.slots.get(&address).into_iter().flatten();
         known.map(|(slot, value)| (*slot, *value))
     }
 
     fn read_account(&self, address: Address) -> Result<Option<RevmAccountInfo>, DatabaseError> {
-        Ok(self.state.account(address)?.map(revm_account))
+        let earlier = self
+            .earlier
+            .as_ref()
+            .and_then(|earlier| earlier.account(address));
+        earlier.map_or_else(|| Ok(self.state.account(address)?.map(revm_account)), Ok)
+    }
+
+    fn read_slot(&self, address: Address, slot: U256) -> Result<U256, DatabaseError> {
+        let earlier = self
+            .earlier
+            .as_ref()
+            .and_then(|earlier| earlier.slot(address, slot));
+        earlier.map_or_else(|| Ok(self.state.storage(address, slot)?), Ok)
+    }
+
+    fn read_code(&self, hash: B256) -> Result<Bytecode, DatabaseError> {
+        let earlier = self.earlier.as_ref().and_then(|earlier| earlier.code(hash));
+        earlier.map_or_else(|| Ok(self.state.code(hash)?), Ok)
     }
 
     /// Overrides the hash of a block.
@@ -173,7 +197,7 @@ impl Database for StateDatabase<'_> {
         if let Some(code) = self.codes.get(&code_hash) {
             return Ok(code.clone());
         }
-        let code = self.state.code(code_hash)?;
+        let code = self.read_code(code_hash)?;
         self.codes.insert(code_hash, code.clone());
         Ok(code)
     }
@@ -185,7 +209,7 @@ impl Database for StateDatabase<'_> {
         if self.overwrites || self.emptied.contains(&address) {
             return Ok(U256::ZERO);
         }
-        let value = self.state.storage(address, slot)?;
+        let value = self.read_slot(address, slot)?;
         self.override_slot(address, slot, value);
         Ok(value)
     }
@@ -215,7 +239,7 @@ impl DatabaseRef for StateDatabase<'_> {
     fn code_by_hash_ref(&self, code_hash: B256) -> Result<Bytecode, DatabaseError> {
         match self.codes.get(&code_hash) {
             Some(code) => Ok(code.clone()),
-            None => Ok(self.state.code(code_hash)?),
+            None => self.read_code(code_hash),
         }
     }
 
@@ -223,7 +247,7 @@ impl DatabaseRef for StateDatabase<'_> {
         match self.known_slot(address, slot) {
             Some(value) => Ok(value),
             None if self.emptied.contains(&address) => Ok(U256::ZERO),
-            None => Ok(self.state.storage(address, slot)?),
+            None => self.read_slot(address, slot),
         }
     }
 

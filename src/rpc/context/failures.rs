@@ -25,7 +25,7 @@ pub(crate) async fn of_transaction(
 ) -> Result<Option<StackTrace>, RpcError> {
     let lookup = call.lookup();
     run_traced(call, None, move |view, limits, _| {
-        let (record, index) = find_transaction(view, hash)?;
+        let (record, index) = find_transaction(view, hash, limits)?;
         let frame = with_block(view, &record, |block| {
             Ok(failed_run::of_transaction(block, index, limits)?)
         })?;

@@ -17,6 +17,7 @@ use crate::protocol::{
 };
 use alloy::primitives::B256;
 use futures::future::BoxFuture;
+use praline_chain::evm::trace::KeptReplays;
 use praline_replica::{
     faults::Control,
     peers::{Isolation, Peers},
@@ -59,6 +60,8 @@ pub(crate) struct Node {
     pub(crate) host: Arc<dyn Host>,
     /// The threads for blocking work, and the quotas of callers.
     pub(crate) workers: Workers,
+    /// The replays of the last traced blocks.
+    pub(crate) replays: Arc<KeptReplays>,
     pub(crate) on_request: OnRequest,
     /// The metrics of `GET /metrics`.
     #[cfg(feature = "server")]
@@ -104,6 +107,7 @@ impl Node {
             metrics: None,
             contracts: Arc::default(),
             meter: None,
+            replays: Arc::default(),
             peers: None,
             is_isolated: tokio::sync::watch::Sender::default(),
             rules: Rules::default(),

@@ -68,10 +68,14 @@ pub(crate) async fn run_traced<T: Send + 'static>(
     let (host, mut limits) = (Arc::clone(&call.node.host), call.node.limits.clone());
     limits.call_gas = limits.call_gas.of(call.group());
     let budget = call.memory().traces.clone();
+    let (replays, archive) = (
+        Arc::clone(&call.node.replays),
+        Arc::downgrade(call.backend.archive()),
+    );
     call.run_on_view(move |view| {
         let stopwatch = Deadline::new(host, &limits, timeout, view.cancel_flag().clone());
         // The reservation is released once the result is serialized.
-        let memory = TraceMemory::new(budget);
+        let memory = TraceMemory::new(budget).sharing(replays, archive);
         let trace_limits = TraceLimits {
             bytes: limits.response_bytes,
             stopwatch: &stopwatch,
@@ -90,7 +94,7 @@ pub(crate) async fn trace_mined<T: Send + 'static, E: Into<RpcError>>(
     trace: impl FnOnce(&TracedBlock<'_>, usize, TraceLimits<'_>) -> Result<T, E> + Send + 'static,
 ) -> Result<T, RpcError> {
     run_traced(call, timeout, move |view, limits, _| {
-        let (block, index) = find_transaction(view, hash)?;
+        let (block, index) = find_transaction(view, hash, limits)?;
         with_block(view, &block, |block| {
             trace(block, index, limits).map_err(Into::into)
         })
@@ -106,7 +110,7 @@ pub(crate) async fn trace_calls<T: Send + 'static>(
     recorded: fn(&RecordedBlock<'_>, usize, TraceLimits<'_>) -> Result<T, TraceError>,
 ) -> Result<T, RpcError> {
     run_traced(call, None, move |view, limits, _| {
-        let (block, index) = find_transaction(view, hash)?;
+        let (block, index) = find_transaction(view, hash, limits)?;
         with_calls(
             view,
             &block,
@@ -248,11 +252,17 @@ pub(crate) fn find_block(view: &View, id: BlockId) -> Result<Arc<BlockRecord>, R
     })
 }
 
-/// Returns a mined transaction's block and index, or geth's error.
+/// Returns a mined transaction's block and index, or geth's error. The replay of the transactions before it is kept.
 pub(crate) fn find_transaction(
     view: &View,
     hash: B256,
+    limits: TraceLimits<'_>,
 ) -> Result<(Arc<BlockRecord>, usize), RpcError> {
-    view.transaction(hash)?
-        .ok_or_else(|| RpcError::unknown_transaction(hash))
+    let (block, index) = view
+        .transaction(hash)?
+        .ok_or_else(|| RpcError::unknown_transaction(hash))?;
+    if index > 0 {
+        limits.keep_replay(view.chain(), &block);
+    }
+    Ok((block, index))
 }

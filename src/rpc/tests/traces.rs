@@ -540,3 +540,41 @@ async fn console_log_is_printed_by_the_serving_node() {
     servers.call(1, "evm_mine", json!([])).await;
     assert_eq!(said(0).await, vec![]);
 }
+
+/// The replay of a block is kept. After the revert, the same transactions run on another state.
+#[tokio::test(flavor = "multi_thread")]
+async fn transactions_traced_in_any_order_equal_the_trace_of_their_block() {
+    let servers = servers().await;
+    let call = async |method, params| servers.call(1, method, params).await;
+    call("evm_setAutomine", json!([false])).await;
+    for count in [5, 9] {
+        let snapshot = call("evm_snapshot", json!([])).await;
+        call(
+            "anvil_setStorageAt",
+            json!([CONTRACT, "0x1", format!("0x{count:064x}")]),
+        )
+        .await;
+        // It stores 7 in the slot 1, and returns the counter's code.
+        let creation = format!("0x600760015579{}600052601a6006f3", &COUNTER[2..]);
+        let request = json!([{"from": servers.account(0), "data": creation, "gas": "0x30d40"}]);
+        call("eth_sendTransaction", request).await;
+        let sender: alloy::primitives::Address = servers.account(0).parse().unwrap();
+        let created = sender.create(0).to_string();
+        for to in [CONTRACT, &created, CALLER, &created, CONTRACT] {
+            send(&servers, to).await;
+        }
+        call("evm_mine", json!([])).await;
+        for options in [
+            json!({"tracer": "prestateTracer", "tracerConfig": {"diffMode": true}}),
+            json!({"tracer": "callTracer", "tracerConfig": {"withLog": true}}),
+            json!({}),
+        ] {
+            let all = call("debug_traceBlockByNumber", json!(["latest", options])).await;
+            for index in [3, 1, 5, 0, 4, 2] {
+                let single = traced(&servers, &all[index]["txHash"], options.clone()).await;
+                assert_eq!(single, all[index]["result"], "{index} with {options}");
+            }
+        }
+        call("evm_revert", json!([snapshot])).await;
+    }
+}

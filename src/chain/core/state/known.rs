@@ -144,7 +144,8 @@ impl State {
     }
 
     /// Returns whether a read of this state, or of a clone, returned a guess.
-    pub(crate) fn has_guessed(&self) -> bool {
+    #[doc(hidden)]
+    pub fn has_guessed(&self) -> bool {
         let missing = self.known.as_ref().and_then(|known| known.missing.as_ref());
         missing.is_some_and(|missing| !missing.is_empty())
     }

@@ -1,8 +1,12 @@
 //! Limits the time and the size of a trace.
 
-use super::{super::database::StateDatabase, TraceError};
+use super::{
+    super::database::StateDatabase,
+    TraceError,
+    kept::{KeptReplay, KeptReplays},
+};
 use alloy::primitives::{Address, Bytes, Log, U256};
-use praline_chain_core::cancel::CancelFlag;
+use praline_chain_core::{Chain, archive::Archive, block::BlockRecord, cancel::CancelFlag};
 use praline_types::{ByteBudget, Reservation};
 use revm::{
     Inspector,
@@ -16,7 +20,10 @@ use revm::{
         interpreter_types::{Jumps as _, LoopControl as _},
     },
 };
-use std::cell::{Cell, RefCell};
+use std::{
+    cell::{Cell, RefCell},
+    sync::{Arc, Weak},
+};
 
 /// The headroom that a reservation from the shared budget adds to its need, bytes.
 const RESERVED_AHEAD_BYTES: usize = 1 << 20;
@@ -64,6 +71,10 @@ pub struct TraceMemory {
     /// The size of the state in it.
     state_bytes: Cell<usize>,
     reservation: RefCell<Option<Reservation>>,
+    /// The node's kept replays, and the archive of the request's chain.
+    replays: Option<(Arc<KeptReplays>, Weak<Archive>)>,
+    /// The one of the traced block, and the chain on which a fork collects its guesses.
+    pub(super) kept: RefCell<Option<(Arc<KeptReplay>, Arc<Chain>)>>,
 }
 
 impl TraceMemory {
@@ -74,6 +85,17 @@ impl TraceMemory {
             bytes: Cell::new(0),
             state_bytes: Cell::new(0),
             reservation: RefCell::default(),
+            replays: None,
+            kept: RefCell::default(),
+        }
+    }
+
+    /// Lets the request share replays with others that trace blocks of this archive.
+    #[doc(hidden)]
+    pub fn sharing(self, replays: Arc<KeptReplays>, archive: Weak<Archive>) -> Self {
+        Self {
+            replays: Some((replays, archive)),
+            ..self
         }
     }
 
@@ -100,6 +122,18 @@ impl TraceMemory {
 }
 
 impl TraceLimits<'_> {
+    /// Uses and extends the kept replay of a mined block, wherever the request replays that block.
+    #[doc(hidden)]
+    pub fn keep_replay(&self, chain: &Arc<Chain>, block: &BlockRecord) {
+        if let Some(memory) = self.memory
+            && let Some((replays, archive)) = &memory.replays
+        {
+            memory
+                .kept
+                .replace(Some((replays.of(archive, chain, block), Arc::clone(chain))));
+        }
+    }
+
     /// Begins the time of the next transaction, unless that of the whole request is over.
     pub(crate) fn next_transaction(&self) -> Result<(), TraceError> {
         self.stopwatch.restart();

@@ -33,6 +33,7 @@ pub mod failure;
 mod geth;
 mod jumps;
 mod keccak;
+mod kept;
 mod limits;
 mod mined;
 pub mod opcode_gas;
@@ -65,6 +66,8 @@ use std::sync::Arc;
 pub use calls::{CallTracerOptions, FlatCallTracerOptions};
 pub use erc7562::Erc7562Options;
 pub use geth::{TracedCall, trace_block, trace_call, trace_transaction};
+#[doc(hidden)]
+pub use kept::KeptReplays;
 pub use limits::{Stopwatch, TraceLimits, TraceMemory};
 pub use prestate::PrestateTracerOptions;
 pub use recorded::{RecordedBlock, write_traced};

@@ -23,7 +23,8 @@ fn after<'a>(
 ) -> Result<Replay<'a>, TraceError> {
     limits.stopwatch.restart();
     let mut replay = Replay::new(block)?;
-    replay.advance(block, count, limits)?;
+    // Listing slots needs all of them in the database itself, so no kept replay is used.
+    replay.run_all(&block.transactions[..count], limits)?;
     Ok(replay)
 }
 

@@ -10,6 +10,7 @@ use super::{
         database::{AnyInspector, StateDatabase},
     },
     TraceError, TracedBlock,
+    kept::{BLOCK_BYTES_MAX, KeptReplay},
     limits::{LimitedInspector, RecordedSize, TraceLimits},
 };
 use alloy::{
@@ -25,6 +26,7 @@ use alloy_evm::{
     },
 };
 use praline_chain_core::{
+    Chain,
     block::ReceiptRecord,
     evm::{
         ecrecover::{self, Signatures},
@@ -46,6 +48,7 @@ use revm::{
     primitives::hardfork::SpecId,
     state::AccountInfo,
 };
+use std::sync::Arc;
 
 /// The replay of a block: its environment, and the state after the transactions so far.
 pub(super) struct Replay<'a> {
@@ -101,14 +104,67 @@ impl<'a> Replay<'a> {
         outcome.map_err(|error| TraceError::Execution(error.to_string()))
     }
 
-    /// Executes the transactions before `index`.
+    /// Brings a new replay to the transaction `index`.
     pub(super) fn advance(
         &mut self,
         block: &TracedBlock<'_>,
         index: usize,
         limits: TraceLimits<'_>,
     ) -> Result<(), TraceError> {
-        for transaction in &block.transactions[..index] {
+        let kept = limits
+            .memory
+            .and_then(|memory| memory.kept.borrow().clone());
+        let done = match kept.filter(|(kept, _)| block.hash == Some(kept.hash)) {
+            Some((kept, chain)) => self.advance_kept((&kept, &chain), block, index, limits)?,
+            None => 0,
+        };
+        self.run_all(&block.transactions[done..index], limits)
+    }
+
+    /// Skips the transactions before `index` that a kept replay has, and adds the others to it while that is possible.
+    /// Returns the number of transactions that are done.
+    fn advance_kept(
+        &mut self,
+        (kept, chain): (&KeptReplay, &Chain),
+        block: &TracedBlock<'_>,
+        index: usize,
+        limits: TraceLimits<'_>,
+    ) -> Result<usize, TraceError> {
+        let mut logs = kept.logs.lock();
+        // The wait for another request is no part of a transaction's time.
+        limits.stopwatch.restart();
+        let mut done = index.min(logs.len().saturating_sub(1));
+        if let Some(before) = logs.get(done) {
+            self.database.continue_from(&kept.timeline, done);
+            (self.logs, self.receipts) = (*before, self.receipts.get(done..).unwrap_or_default());
+        }
+        loop {
+            if done == logs.len() {
+                let bytes = kept.timeline.read().bytes + self.database.memory_bytes();
+                if bytes > BLOCK_BYTES_MAX
+                    || chain.state().has_guessed()
+                    || block.cancel.is_cancelled()
+                {
+                    return Ok(done);
+                }
+                self.database.record(&kept.timeline, done);
+                logs.push(self.logs);
+            }
+            if done == index {
+                return Ok(done);
+            }
+            self.run_all(&block.transactions[done..=done], limits)?;
+            done += 1;
+        }
+    }
+
+    /// Executes the next transactions.
+    pub(super) fn run_all(
+        &mut self,
+        transactions: &[Arc<SignedTransaction>],
+        limits: TraceLimits<'_>,
+    ) -> Result<(), TraceError> {
+        for transaction in transactions {
             if limits.stopwatch.is_over() {
                 return Err(TraceError::Timeout);
             }

@@ -93,7 +93,7 @@ impl Creations {
         let Some((_, created)) = creations(view, [address], limits)?.remove(&address) else {
             return Ok(None);
         };
-        let (block, index) = find_transaction(view, created.hash)?;
+        let (block, index) = find_transaction(view, created.hash, limits)?;
         let transaction = &block.transactions[index];
         let is_direct = block.receipts[index].contract_address == Some(address);
         Ok(Some(Creation {

@@ -187,7 +187,7 @@ async fn print_traces(context: Arc<Context>, hash: B256) {
     let call = Call::own(&context);
     let named = call.clone();
     let texts = run_traced(&call, None, move |view, limits, _| {
-        let (record, index) = find_transaction(view, hash)?;
+        let (record, index) = find_transaction(view, hash, limits)?;
         with_block(view, &record, |block| {
             let mut texts = Vec::new();
             let failed = !record.receipts[index].receipt.status();

@@ -101,7 +101,7 @@ fn frames_of_transaction(
     hash: B256,
     limits: TraceLimits<'_>,
 ) -> Result<Vec<LocalizedTransactionTrace>, RpcError> {
-    let (block, index) = find_transaction(view, hash)?;
+    let (block, index) = find_transaction(view, hash, limits)?;
     with_calls(
         view,
         &block,
@@ -280,7 +280,7 @@ fn request_of(transaction: &SignedTransaction) -> TransactionRequest {
 
 async fn replay_transaction(call: Call, hash: B256, TraceKinds(kinds): TraceKinds) -> RpcResult {
     run_traced(&call, None, move |view, limits, _| {
-        let (block, index) = find_transaction(view, hash)?;
+        let (block, index) = find_transaction(view, hash, limits)?;
         let executed =
             |traced: &TracedBlock<'_>| parity::replay_transaction(traced, index, &kinds, limits);
         let results = if RecordedBlock::serves_types(&kinds) {

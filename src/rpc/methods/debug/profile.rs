@@ -41,7 +41,7 @@ async fn gas_profile(call: Call, hash: B256) -> RpcResult {
             if is_fork && view.transaction(hash)?.is_none() {
                 return Err(RpcError::server(NOT_OF_FORK));
             }
-            let (record, index) = find_transaction(view, hash)?;
+            let (record, index) = find_transaction(view, hash, limits)?;
             let costs = with_block(view, &record, |block| {
                 Ok(costs::of_transaction(block, index, limits)?)
             })?;

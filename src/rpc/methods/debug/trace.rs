@@ -59,7 +59,7 @@ async fn trace_transaction(call: Call, hash: B256, config: Option<TraceConfig>) 
         .unwrap_or_default()
         .in_form(call.node.persona().struct_logs);
     run_traced(&call, timeout(&config)?, move |view, limits, _| {
-        let ((block, index), tracer) = (find_transaction(view, hash)?, &config.tracer);
+        let ((block, index), tracer) = (find_transaction(view, hash, limits)?, &config.tracer);
         with_tracer(
             view,
             &block,
