@@ -235,6 +235,33 @@ pub struct Status {
     /// What an operator should look at, such as a wrong clock.
     #[serde(default)]
     pub warnings: Vec<String>,
+    /// The sums over the named chains, if there are any. Versions before 0.5.0 lack this field.
+    pub chains: Option<ChainTotals>,
+}
+
+/// What all named chains cost a node. The counts begin with the node's start.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct ChainTotals {
+    /// The number of chains.
+    pub count: u64,
+    /// The number of those in memory.
+    pub awake: u64,
+    /// Their estimated memory.
+    pub memory_bytes: u64,
+    /// The budget for that.
+    pub memory_bytes_max: u64,
+    /// Their stored size.
+    pub disk_bytes: u64,
+    /// The budget for that.
+    pub disk_bytes_max: u64,
+    /// The calls that the node has served for them.
+    pub requests: u64,
+    /// The gas of their blocks.
+    pub gas_used: u64,
+    /// The values and responses that the node has asked their networks for.
+    pub upstream_calls: u64,
 }
 
 /// A node's data directory.

@@ -143,7 +143,7 @@ impl Applier {
         if self.shared.is_named && leader.map(|leader| leader.index) > self.shared.applied.applied()
         {
             return Err(fatal(
-                "this node lacks earlier entries, so its store is damaged; if a majority of the other members runs, remove its data directory",
+                "this node lacks earlier entries, so its store is damaged; if a majority of the other members runs, move its data directory aside and restart it",
             ));
         }
         leader.map_or(Ok(()), |leader| {

@@ -26,6 +26,7 @@ pub mod log;
 mod members;
 mod message;
 pub mod observer;
+mod pace;
 pub mod peers;
 mod policy;
 mod producer;

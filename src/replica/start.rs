@@ -9,6 +9,7 @@ use crate::{
     fork::{fetcher::Fetcher, source::Upstream},
     log::ReplicatedLog,
     members::Members,
+    pace::Pace,
     producer::{self, MissingLists},
     read_index::ReadIndex,
     router::{FORWARDED_TOTAL_MAX, Router},
@@ -107,6 +108,17 @@ pub(super) enum Beside<'a> {
     Named(&'a Router),
 }
 
+impl Beside<'_> {
+    /// Returns the window for the chain's entries, which the main chain creates.
+    fn pace(self, create: impl FnOnce() -> Arc<Pace>) -> Option<Arc<Pace>> {
+        match self {
+            Self::Nothing => Some(create()),
+            Self::Branch(_) => None,
+            Self::Named(main) => main.pace.clone(),
+        }
+    }
+}
+
 impl Prepared {
     /// Returns the application for the log.
     pub fn applier(&self) -> Applier {
@@ -156,11 +168,7 @@ impl Prepared {
             log: log.clone(),
             environment: environment.clone(),
             timeout_ms: config.timeout_ms,
-            configured: Membership {
-                members: config.members.clone(),
-                voters: config.members.keys().copied().collect(),
-                index: None,
-            },
+            configured: config.membership(),
         };
         let mut environment = Arc::clone(environment);
         if config.members.len() > 1 && cluster.is_none() {
@@ -169,8 +177,15 @@ impl Prepared {
             shared.contact.get_or_init(|| contact);
         }
         let environment = &environment;
-        let (submissions, missing) =
-            producer::start(log.clone(), environment, shared.clone(), &config);
+        let pace =
+            beside.pace(|| Pace::new(&log, environment, config.timeout_ms / producer::BUILD_SHARE));
+        let (submissions, missing) = producer::start(
+            log.clone(),
+            environment,
+            shared.clone(),
+            &config,
+            pace.clone(),
+        );
         let own = || {
             ReadIndex::start(
                 log.clone(),
@@ -184,6 +199,7 @@ impl Prepared {
         let parent = main.as_ref().map(|main| &main.fetcher);
         let fetcher = Fetcher::new(parent, &log, shared.clone(), environment.clone());
         let router = Router {
+            pace,
             fetcher,
             log: log.clone(),
             environment: environment.clone(),
@@ -338,6 +354,14 @@ impl Replica {
 }
 
 impl ReplicaConfig {
+    fn membership(&self) -> Membership {
+        Membership {
+            members: self.members.clone(),
+            voters: self.members.keys().copied().collect(),
+            index: None,
+        }
+    }
+
     /// Returns a member with the address in this node's config. The log has the address from the start of the cluster.
     pub fn located(&self, member: Member) -> Member {
         let own = self.members.values();

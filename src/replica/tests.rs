@@ -9,6 +9,7 @@ mod fees;
 mod forking;
 mod mining;
 mod older;
+mod pace;
 mod producer;
 mod reset;
 mod siblings;

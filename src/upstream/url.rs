@@ -55,7 +55,7 @@ pub enum BadUrl {
     Scheme,
     /// Host or port are wrong.
     #[error(
-        "the URL of an upstream network has no valid host and port; write it as https://host/path"
+        "the URL of an upstream network has no valid host and port; write it as https://host/…"
     )]
     Host,
 }

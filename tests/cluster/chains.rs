@@ -3,6 +3,7 @@
 // Each test is one long scenario.
 #![allow(clippy::too_many_lines)]
 
+mod budgets;
 mod durability;
 mod guarantees;
 mod refresh;

@@ -68,6 +68,8 @@ pub(crate) struct Connection {
     stream: BufReader<TcpStream>,
     host: SocketAddr,
     path: String,
+    /// Further lines of each request.
+    headers: String,
     last_id: u64,
     /// The HTTP status of the last response.
     status: u16,
@@ -83,6 +85,7 @@ impl Connection {
             stream: BufReader::with_capacity(64 * 1024, stream),
             host,
             path: "/".to_owned(),
+            headers: String::new(),
             last_id: 0,
             status: 0,
             line: String::new(),
@@ -92,6 +95,13 @@ impl Connection {
     /// Returns the same connection for calls to another path.
     pub(crate) fn at(self, path: String) -> Self {
         Self { path, ..self }
+    }
+
+    /// Returns the same connection with one more header in its requests.
+    #[allow(dead_code)] // the benchmarks share this file
+    pub(crate) fn with_header(mut self, line: &str) -> Self {
+        self.headers.extend([line, "\r\n"]);
+        self
     }
 
     /// Calls a method.
@@ -124,9 +134,10 @@ impl Connection {
     /// Posts a body unchanged, and returns the body of the response, whatever its status.
     pub(crate) async fn post(&mut self, body: &str) -> io::Result<Vec<u8>> {
         let request = format!(
-            "POST {} HTTP/1.1\r\nHost: {}\r\nContent-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
+            "POST {} HTTP/1.1\r\nHost: {}\r\n{}Content-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
             self.path,
             self.host,
+            self.headers,
             body.len()
         );
         self.stream.get_mut().write_all(request.as_bytes()).await?;

@@ -85,7 +85,7 @@ pub use replication::{
 #[doc(hidden)]
 pub use {
     fork::refresh,
-    replication::{catalogue, policy},
+    replication::{catalogue, policy, secrets},
 };
 
 /// A whole chain at one point of the log, as a persistent value.

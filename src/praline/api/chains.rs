@@ -135,4 +135,14 @@ pub struct ChainInfo {
     pub configured: bool,
     /// Whether it is not in that node's memory.
     pub asleep: bool,
+    /// Its estimated memory at that node. Versions before 0.5.0 lack this field and the following.
+    pub memory_bytes: Option<u64>,
+    /// The calls that that node has served for it since its start.
+    pub requests: Option<u64>,
+    /// The gas of its blocks since then.
+    pub gas_used: Option<u64>,
+    /// The values and responses that that node has asked its network for since then.
+    pub upstream_calls: Option<u64>,
+    /// The name of the token that has created it.
+    pub creator: Option<String>,
 }

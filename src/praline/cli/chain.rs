@@ -44,8 +44,11 @@ async fn ask(action: &ChainAction, printer: &Printer) -> Result<(), RequestError
         }
         ChainAction::List { node } => {
             let chains: Vec<ChainInfo> = call(&node.url, "chain_list", json!([])).await?;
-            let heading =
-                ["NAME", "CHAIN ID", "FORK", "BLOCK", "SIZE", "ENDS", "URL"].map(str::to_owned);
+            let heading = [
+                "NAME", "CHAIN ID", "FORK", "BLOCK", "SIZE", "ENDS", "MEMORY", "REQUESTS", "GAS",
+                "UPSTREAM", "CREATOR", "URL",
+            ]
+            .map(str::to_owned);
             let rows = [heading]
                 .into_iter()
                 .chain(chains.iter().map(row))
@@ -61,6 +64,7 @@ async fn ask(action: &ChainAction, printer: &Printer) -> Result<(), RequestError
         }
         ChainAction::Delete { name, node } => {
             let deleted: bool = call(&node.url, "chain_delete", json!([name])).await?;
+            let name = praline_chain::secrets::hide(name);
             printer.text(if deleted {
                 format!("Deleted the chain `{name}`")
             } else {
@@ -72,7 +76,9 @@ async fn ask(action: &ChainAction, printer: &Printer) -> Result<(), RequestError
     Ok(())
 }
 
-fn row(chain: &ChainInfo) -> [String; 7] {
+fn row(chain: &ChainInfo) -> [String; 12] {
+    let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
+    let count = |count: Option<u64>| or_dash(count.map(|count| count.to_string()));
     let fork = chain.network.as_ref().zip(chain.fork_block);
     let left = chain
         .expires_at
@@ -92,6 +98,15 @@ fn row(chain: &ChainInfo) -> [String; 7] {
             Some(seconds @ ..172_800) => format!("in {} h", seconds / 3_600),
             Some(seconds) => format!("in {} days", seconds / 86_400),
         },
+        if chain.asleep {
+            "asleep".to_owned()
+        } else {
+            or_dash(chain.memory_bytes.map(bytes_text))
+        },
+        count(chain.requests),
+        count(chain.gas_used),
+        count(chain.upstream_calls),
+        or_dash(chain.creator.clone()),
         hide(&chain.url),
     ]
 }

@@ -171,7 +171,7 @@ pub fn main() -> ExitCode {
     let result = task.and_then(|task| run(task, &printer));
     if let Err(error) = &result {
         // An error may name a URL.
-        printer.error(&praline_chain::tokens::hide(&error.to_string()));
+        printer.error(&praline_chain::secrets::hide(&error.to_string()));
     }
     printer.flush(FLUSH_LIMIT);
     result.map_or_else(|error| error.code().into(), |()| ExitCode::SUCCESS)
@@ -180,7 +180,7 @@ pub fn main() -> ExitCode {
 /// Prints clap's message or help. A message repeats the wrong word, which may be a URL with a token.
 fn refuse(error: &clap::Error) -> ExitCode {
     let message = error.to_string();
-    let shown = praline_chain::tokens::hide(&message);
+    let shown = praline_chain::secrets::hide(&message);
     if shown == message {
         error.exit();
     }

@@ -154,7 +154,7 @@ async fn request_status(name: String, url: String) -> Row {
     let response = response.map_err(|error| error.to_string());
     let name = response.as_ref().map_or(name, |status| status.node.clone());
     // A node that `--url` names has the URL as its name, too.
-    let [name, url] = [name, url].map(|text| praline_chain::tokens::hide(&text));
+    let [name, url] = [name, url].map(|text| praline_chain::secrets::hide(&text));
     Row {
         name,
         url,
@@ -317,6 +317,11 @@ fn table(rows: &[Row]) -> String {
         match &row.response {
             Ok(status) => {
                 cells.push(line(row, status, newest));
+                notes.extend(
+                    status
+                        .chains
+                        .map(|chains| format!("{}: {}", row.name, chains_text(&chains))),
+                );
                 if status.disk.is_some_and(|disk| disk.is_low) {
                     notes.push(format!("{} is low on disk space", row.name));
                 }
@@ -378,6 +383,20 @@ fn line(row: &Row, status: &Status, newest: u64) -> [String; TITLES.len()] {
     ]
 }
 
+fn chains_text(chains: &crate::api::ChainTotals) -> String {
+    let [memory, memory_max, disk, disk_max] = [
+        chains.memory_bytes,
+        chains.memory_bytes_max,
+        chains.disk_bytes,
+        chains.disk_bytes_max,
+    ]
+    .map(bytes_text);
+    format!(
+        "named chains {} ({} awake), memory {memory} of {memory_max}, disk {disk} of {disk_max}, requests {}, gas {}, upstream calls {}",
+        chains.count, chains.awake, chains.requests, chains.gas_used, chains.upstream_calls
+    )
+}
+
 /// Returns the highest commit index of all nodes.
 fn newest_commit(rows: &[Row]) -> u64 {
     rows.iter()
@@ -402,7 +421,7 @@ fn as_json(rows: &[Row]) -> Value {
                     .map(|member| &member.name).collect::<Vec<_>>(),
                 "disk": status.disk, "firstBlock": status.first_block,
                 "branches": status.branches, "snapshots": status.snapshots,
-                "isolated": status.isolated, "warnings": status.warnings,
+                "isolated": status.isolated, "warnings": status.warnings, "chains": status.chains,
             }),
             Err(reason) => {
                 json!({ "node": row.name, "url": row.url, "up": false, "reason": reason })

@@ -90,6 +90,8 @@ pub(crate) struct ChainsConfig {
     pub(crate) configured: BTreeMap<String, ConfiguredChain>,
     pub(crate) count_max: Option<u64>,
     pub(crate) bytes_max: Option<u64>,
+    pub(crate) memory_bytes_max: Option<u64>,
+    pub(crate) disk_bytes_max: Option<u64>,
     pub(crate) idle_seconds: Option<u64>,
     pub(crate) ttl_seconds: Option<u64>,
 }
@@ -159,8 +161,7 @@ pub(super) fn resolve(
     let invalid =
         |table, name| move |message| origins.invalid(Key::of(table, name), Problem::Type(message));
     for name in file.networks.keys() {
-        check_name(name)
-            .map_err(|message| invalid("networks", "")(message.replace("a chain", "a network")))?;
+        check_name(name).map_err(invalid("networks", ""))?;
     }
     let (mut sections, mut seen) = (file.chains.clone(), BTreeSet::new());
     for text in file
@@ -199,6 +200,8 @@ pub(super) fn resolve(
         configured,
         count_max: number(file.cluster.chains_max),
         bytes_max: number(file.cluster.chain_bytes_max),
+        memory_bytes_max: number(file.cluster.chains_memory_bytes_max),
+        disk_bytes_max: number(file.cluster.chains_disk_bytes_max),
         idle_seconds: number(file.cluster.chain_idle_seconds),
         ttl_seconds: number(file.cluster.chain_ttl_seconds),
     })

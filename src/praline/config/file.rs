@@ -63,6 +63,8 @@ pub(super) struct ClusterSection {
     pub(super) chains: Option<Vec<String>>,
     pub(super) chains_max: Option<Number<0, 65_536>>,
     pub(super) chain_bytes_max: Option<Number>,
+    pub(super) chains_memory_bytes_max: Option<Number<1>>,
+    pub(super) chains_disk_bytes_max: Option<Number>,
     pub(super) chain_idle_seconds: Option<Number<1>>,
     pub(super) chain_ttl_seconds: Option<Number>,
 }

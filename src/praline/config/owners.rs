@@ -41,8 +41,9 @@ const PRIVATE: Owner = Owner::Member(Sharing::Private);
 /// are compared.
 #[rustfmt::skip]
 const OWNERS: &[(&str, Owner, &str)] = &[
-    ("cluster", Owner::Log, "chains chains_max chain_bytes_max chain_ttl_seconds"),
-    ("cluster", COPIED, "heartbeat_interval_ms election_timeout_min_ms election_timeout_max_ms write_timeout_ms reads chain_idle_seconds"),
+    ("cluster", Owner::Log, "chains chains_max chain_bytes_max chains_disk_bytes_max chain_ttl_seconds"),
+    ("cluster", COPIED, "heartbeat_interval_ms election_timeout_min_ms election_timeout_max_ms write_timeout_ms reads chain_idle_seconds \
+        chains_memory_bytes_max"),
     ("cluster", PRIVATE, "bootstrap_majority founders first_rules"),
     ("chain", Owner::Genesis, "chain_id hardfork network genesis_file genesis_as base_fee genesis_timestamp genesis_number clock \
         difficulty create2_deployer code_size_limit initcode_size_limit memory_limit_bytes enforce_block_gas_limit \
@@ -166,6 +167,7 @@ impl Config {
             (names::PRUNE_WAIT, json!(self.local.history.wait_seconds)),
             (names::CHAINS_MAX, json!(chains.count_max)),
             (names::CHAIN_BYTES_MAX, json!(chains.bytes_max)),
+            (names::CHAINS_DISK_BYTES_MAX, json!(chains.disk_bytes_max)),
             (names::CHAIN_TTL, json!(chains.ttl_seconds)),
         ];
         values.map(|(name, value)| (name.to_owned(), value)).into()

@@ -115,6 +115,10 @@ pub(super) async fn assemble(
     );
     let opened = opened.await.map_err(|error| refused(&name, error))?;
     check_key(config, me, &data, opened.prepared())?;
+    let chain_bytes = config.chains.memory_bytes_max.unwrap_or(u64::MAX);
+    opened
+        .prepared()
+        .limit_chains(chain_bytes, data.path().is_none());
     let record = Arc::new(DirRecord::new(config, &data, cluster)?);
     let known = record.cluster().filter(|_| opened.is_member());
     let net = start_net(config, me, listeners.peer, process, known).map_err(failed)?;

@@ -18,6 +18,7 @@ mod flusher;
 mod forking;
 pub mod listeners;
 mod member;
+mod memory;
 mod metrics;
 mod no_peers;
 mod nodes;

@@ -52,6 +52,11 @@ impl Chains {
     /// Creates a chain, unless it exists with the same recipe; then it only gets the `ttl`. After an error the chain does
     /// not exist, or is complete.
     pub async fn create(&self, new: NewChain) -> Result<(), ChainError> {
+        self.create_for(None, new).await
+    }
+
+    /// Does the same for the holder of a token, whose name the catalogue records.
+    pub async fn create_for(&self, token: Option<&str>, new: NewChain) -> Result<(), ChainError> {
         if self.exists(&new.name, &new.recipe).await? {
             if let Some(ttl_ms) = new.ttl_ms {
                 self.set_ttl(&new.name, ttl_ms).await?;
@@ -62,47 +67,30 @@ impl Chains {
         if new.copied.is_none() {
             self.check_network(&new.recipe).await?;
         }
-        let (environment, main) = (&self.main.0.environment, self.main.local());
-        let (now_ms, spec) = (environment.now_ms(), main.configured_spec());
-        let timestamp = match &new.copied {
-            Some((_, timestamp)) => *timestamp,
-            None if spec.dev.clock_from_genesis => spec.genesis.timestamp,
-            None => now_ms / 1000,
-        };
-        let ttl_ms = new.ttl_ms.unwrap_or(self.settings().ttl_ms);
-        // The upper half of a request id may be the same for all of a member's requests.
-        let random = alloy::primitives::keccak256(environment.request_id().0);
-        let number = u64::from_be_bytes(std::array::from_fn(|index| random[index])) >> 11;
-        let listing = Listing {
-            name: new.name.clone(),
-            is_published: false,
-            recipe: new.recipe.clone(),
-            timestamp,
-            ttl_ms,
-            expires_at_ms: now_ms + upkeep::UNPUBLISHED_TTL_MS,
-        };
-        let count_max = self.settings().count_max;
-        self.change(CatalogueChange::Create {
-            number,
-            listing,
-            count_max,
-        })
-        .await?;
+        let (environment, ttl_ms) = (
+            &self.main.0.environment,
+            new.ttl_ms.unwrap_or(self.settings().ttl_ms),
+        );
+        let number = self.add_unpublished(&new, ttl_ms).await?;
         let created = async {
             let chain = self.wake(number, &new.name).await?;
             self.fill(&chain.replica()?, &new).await?;
             self.adopt_policy(&chain).await;
-            if new.ttl_ms.is_none() {
-                let expires_at_ms = environment.now_ms() + upkeep::UNPUBLISHED_TTL_MS;
-                let default = PolicyChange::Lifetime {
-                    number,
-                    ttl_ms,
-                    is_default: true,
-                    expires_at_ms,
-                };
-                // Beside an older member, the chain keeps the default of this moment.
+            let expires_at_ms = environment.now_ms() + upkeep::UNPUBLISHED_TTL_MS;
+            let default = new.ttl_ms.is_none().then_some(PolicyChange::Lifetime {
+                number,
+                ttl_ms,
+                is_default: true,
+                expires_at_ms,
+            });
+            let creator = token.map(|token| PolicyChange::Creator {
+                number,
+                token: token.to_owned(),
+            });
+            for change in default.into_iter().chain(creator) {
+                // Beside an older member, the chain keeps the default of this moment, and has no known creator.
                 if let Err(error @ WriteError::Unavailable(_)) =
-                    self.main.write_policy(default).await
+                    self.main.write_policy(change).await
                 {
                     return Err(error.into());
                 }
@@ -124,6 +112,53 @@ impl Chains {
             Some(ttl_ms) => self.set_ttl(&new.name, ttl_ms).await,
             None => Ok(()),
         }
+    }
+
+    /// Adds an empty chain to the catalogue, and returns its number.
+    async fn add_unpublished(&self, new: &NewChain, ttl_ms: u64) -> Result<u64, ChainError> {
+        let (environment, main) = (&self.main.0.environment, self.main.local());
+        let (now_ms, spec) = (environment.now_ms(), main.configured_spec());
+        let timestamp = match &new.copied {
+            Some((_, timestamp)) => *timestamp,
+            None if spec.dev.clock_from_genesis => spec.genesis.timestamp,
+            None => now_ms / 1000,
+        };
+
+        // The upper half of a request id may be the same for all of a member's requests.
+        let random = alloy::primitives::keccak256(environment.request_id().0);
+        let number = u64::from_be_bytes(std::array::from_fn(|index| random[index])) >> 11;
+        let listing = Listing {
+            name: new.name.clone(),
+            is_published: false,
+            recipe: new.recipe.clone(),
+            timestamp,
+            ttl_ms,
+            expires_at_ms: now_ms + upkeep::UNPUBLISHED_TTL_MS,
+        };
+        let (settings, mut count_max) = (self.settings(), self.settings().count_max);
+        if !settings.configured.contains_key(&new.name) {
+            self.set.trim(None);
+            self.set
+                .check_growth(&self.main.0.shared, None)
+                .map_err(WriteError::from)?;
+        } else if main
+            .catalogue()
+            .iter()
+            .filter(|(_, listing)| listing.is_published)
+            .count()
+            < count_max
+        {
+            // All members create the config's chains at once, and all but one delete theirs.
+            count_max +=
+                self.main.0.config.members.len().saturating_sub(1) * settings.configured.len();
+        }
+        self.change(CatalogueChange::Create {
+            number,
+            listing,
+            count_max,
+        })
+        .await?;
+        Ok(number)
     }
 
     /// Gives an existing chain its own time without use after which it ends.

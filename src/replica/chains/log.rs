@@ -1,5 +1,6 @@
 //! The log of a named chain: the cluster's log, in which the chain's entries and requests carry its number.
 
+use super::set::ChainSet;
 use crate::{
     log::{LogStatus, PeerFailure, ReplicatedLog},
     message::{self, Request},
@@ -14,7 +15,11 @@ use praline_chain::{
 };
 use praline_consensus::{LeaderView, MemberChange, MembershipError, Progress, ProposeError};
 use praline_types::{LogIndex, LogPosition, MemberId, Payload, task::block_in_place};
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Weak},
+    time::Duration,
+};
 
 /// The least room above its limit that a full fork has for the values that its readers fetch.
 const FACTS_RESERVE_MIN: u64 = 64 << 20;
@@ -29,21 +34,43 @@ pub(super) struct ChainLog {
     pub(super) main: Progress,
     pub(super) own: Arc<Shared>,
     pub(super) store: Arc<NestedStore>,
+    pub(super) set: Weak<ChainSet>,
 }
 
 impl ChainLog {
-    /// Refuses to grow beyond the limit and a reserve.
-    fn check_size(&self, reserve: fn(u64) -> u64) -> Result<(), Rejection> {
-        let limit = self.own.policy.in_force().chains.bytes_max;
-        let is_full = || {
-            self.store.bytes() >= limit.saturating_add(reserve(limit))
-                && self.own.policy.is_on_demand()
+    /// Refuses to grow beyond the chain's own limit, or the budgets of all chains. What readers fetch may use reserves.
+    fn check_size(&self, is_for_reader: bool) -> Result<(), Rejection> {
+        let Some(set) = self
+            .set
+            .upgrade()
+            .filter(|_| self.own.policy.is_on_demand())
+        else {
+            return Ok(());
         };
-        if is_full() && self.own.archive.has_unflushed_revert() {
+        let check = || {
+            self.check_own_size(is_for_reader)?;
+            set.check_growth(&self.own, (!is_for_reader).then_some(self.number))
+        };
+        check().or_else(|refusal| {
+            // Unflushed data counts with more than its stored size, and a revert frees nothing before its flush.
+            let chain = set
+                .peek(self.number)
+                .filter(|_| !self.own.archive.is_flushed())
+                .ok_or(refusal)?;
             // The member's next flush reports an error.
-            drop(block_in_place(|| self.own.archive.flush()));
-        }
-        if !is_full() {
+            drop(block_in_place(|| chain.flush()));
+            check()
+        })
+    }
+
+    fn check_own_size(&self, is_for_reader: bool) -> Result<(), Rejection> {
+        let limit = self.own.policy.in_force().chains.bytes_max;
+        let reserve = if is_for_reader {
+            limit.max(FACTS_RESERVE_MIN)
+        } else {
+            0
+        };
+        if self.store.bytes() < limit.saturating_add(reserve) {
             return Ok(());
         }
         Err(Rejection::InvalidValue(format!(
@@ -78,7 +105,7 @@ impl ReplicatedLog for ChainLog {
     }
 
     fn check_room(&self) -> Result<(), Rejection> {
-        self.check_size(|_| 0)
+        self.check_size(false)
     }
 
     fn check_room_for(&self, command: &Command) -> Result<(), Rejection> {
@@ -91,9 +118,7 @@ impl ReplicatedLog for ChainLog {
                 | Extension::Notice(_)
                 | Extension::Policy(_),
             ) => Ok(()),
-            Command::Write(Write::Facts(_)) => {
-                self.check_size(|limit| limit.max(FACTS_RESERVE_MIN))
-            }
+            Command::Write(Write::Facts(_)) => self.check_size(true),
             _ => self.check_room(),
         }
     }

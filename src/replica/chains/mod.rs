@@ -6,6 +6,9 @@
 //!
 //! ```text
 //! set       the chains in memory; what the main chain's applier and flush do to them
+//! set/room  keeps them within the budgets of memory and disk
+//! named     one of them
+//! ledger    what each chain costs
 //! log       a chain's view of the cluster's log
 //! create    adds a chain, fills it, and publishes its name
 //! upkeep    lets chains sleep, and ends them
@@ -18,7 +21,9 @@
 
 mod create;
 mod expiry;
+mod ledger;
 mod log;
+mod named;
 mod network;
 mod set;
 mod upkeep;
@@ -28,7 +33,7 @@ use crate::{
     api::{Backend as _, ReadError, WriteError},
     branch::{BranchError, BranchPoint},
     fork::source::Upstream,
-    start::COPY_PAUSE,
+    start::{COPY_PAUSE, Prepared},
     transfer::snapshot::WireStored,
 };
 use alloy::primitives::Bytes;
@@ -40,12 +45,38 @@ use praline_chain::{
     pruning::KeepHistory,
 };
 use praline_types::failpoint::ChainFailpoint;
-use std::{collections::BTreeMap, sync::Arc};
+use set::{Need, NotWoken};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, atomic::Ordering::Relaxed},
+    time::Duration,
+};
 
 pub use create::NewChain;
+pub use ledger::ChainCost;
+pub use named::{ChainHost, HeldChain, NamedChain};
 pub(crate) use set::ChainSet;
-pub use set::{ChainHost, NamedChain};
 pub(crate) use {expiry::SteadyClock, log::cluster_id_of};
+
+/// The time for which a request waits until another chain can sleep. Most chains are held only for one request.
+const ROOM_WAIT_MS: u64 = 2_000;
+const ROOM_PAUSE: Duration = Duration::from_millis(20);
+
+/// The sums over the named chains of a member.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct ChainTotals {
+    /// The number of chains.
+    pub count: usize,
+    /// The number of those in memory.
+    pub awake: usize,
+    /// What they cost. The counts include the chains that have ended.
+    pub cost: ChainCost,
+    /// The budget of memory.
+    pub memory_bytes_max: u64,
+    /// The budget of disk space.
+    pub disk_bytes_max: u64,
+}
 
 /// The settings for named chains. The networks and the idle time are the member's; the log overrides the others.
 #[derive(Clone, Debug)]
@@ -131,6 +162,19 @@ pub struct Chains {
     set: Arc<ChainSet>,
 }
 
+impl Prepared {
+    /// Sets the memory for named chains, before the log wakes any. A store in memory gets as much again by default.
+    #[doc(hidden)]
+    pub fn limit_chains(&self, memory_bytes: u64, is_store_in_memory: bool) {
+        self.shared
+            .policy
+            .change(|sources| sources.store_bytes_max = is_store_in_memory.then_some(memory_bytes));
+        if let Some(set) = &self.shared.chains {
+            set.memory_bytes_max.store(memory_bytes, Relaxed);
+        }
+    }
+}
+
 impl Replica {
     /// Lets this member serve named chains, once. Without this call it only applies their entries.
     #[doc(hidden)]
@@ -169,7 +213,7 @@ impl Chains {
 
     /// Takes a chain into this member's memory, which does not count as a use.
     pub async fn load(&self, name: &str) -> Result<Arc<NamedChain>, ChainError> {
-        self.wake(self.find(name)?.0, name).await
+        Ok(Arc::clone(&*self.wake(self.find(name)?.0, name).await?))
     }
 
     /// Sets the server, which learns of each chain in memory, once.
@@ -179,6 +223,11 @@ impl Chains {
 
     /// Returns a chain by the names that this member has applied, for a client. This wakes it on all members.
     pub async fn open(&self, name: &str) -> Result<Arc<NamedChain>, ChainError> {
+        Ok(Arc::clone(&*self.hold(name).await?))
+    }
+
+    /// Does the same, and keeps the chain from making room for others.
+    pub async fn hold(&self, name: &str) -> Result<HeldChain, ChainError> {
         if ChainFailpoint::OpenAfterDeletion.is_enabled()
             && let Some(chain) = self
                 .set
@@ -186,11 +235,14 @@ impl Chains {
                 .into_iter()
                 .find(|chain| chain.name() == name && chain.is_deleted())
         {
-            return Ok(chain);
+            return Ok(HeldChain::new(&chain));
         }
         let (number, listing) = self.find(name)?;
         let chain = self.wake(number, name).await?;
         chain.touch();
+        // Earlier reads may have filled its caches.
+        chain.measure();
+        self.set.trim(None);
         // Without a leader the request itself fails, unless it is a local read, which must not wait.
         if !self.main.0.shared.is_cut_off() && self.main.0.log.view().leader.is_some() {
             self.store_use(number, &listing).await;
@@ -240,13 +292,58 @@ impl Chains {
         }
     }
 
-    async fn wake(&self, number: u64, name: &str) -> Result<Arc<NamedChain>, ChainError> {
-        let woken = self
-            .set
-            .wake(&self.main.0.shared, number, &*self.main.0.environment)
-            .await;
-        let chain = woken.map_err(|error| ChainError::Damaged(name.to_owned(), error))?;
-        chain.ok_or_else(|| ChainError::Unknown(name.to_owned()))
+    async fn wake(&self, number: u64, name: &str) -> Result<HeldChain, ChainError> {
+        let (shared, environment) = (&self.main.0.shared, &*self.main.0.environment);
+        let need = if self.settings().configured.contains_key(name) {
+            Need::Always
+        } else {
+            Need::IfRoom
+        };
+        let mut end_ms = None;
+        loop {
+            match self.set.wake(shared, (number, need), environment).await {
+                Ok(chain) => return Ok(chain),
+                Err(NotWoken::Unknown) => return Err(ChainError::Unknown(name.to_owned())),
+                Err(NotWoken::Damaged(error)) => {
+                    return Err(ChainError::Damaged(name.to_owned(), error));
+                }
+                Err(NotWoken::NoRoom) => {}
+            }
+            let now_ms = environment.monotonic_ms();
+            if now_ms >= *end_ms.get_or_insert(now_ms + ROOM_WAIT_MS) {
+                return Err(ChainError::Refused(format!(
+                    "this node has no room for the chain `{name}` now: {}",
+                    self.set.memory_shortage()
+                )));
+            }
+            environment.sleep(ROOM_PAUSE).await;
+        }
+    }
+
+    /// Returns what each chain costs this member, and the name of its creator's token.
+    pub fn costs(&self) -> BTreeMap<String, (ChainCost, Option<String>)> {
+        let catalogue = Arc::clone(self.main.local().catalogue());
+        let published = catalogue.iter().filter(|(_, listing)| listing.is_published);
+        published
+            .map(|(number, listing)| {
+                let cost = self.set.ledger.get(number).unwrap_or_default().cost;
+                (
+                    listing.name.clone(),
+                    (cost, catalogue.creator(number).map(str::to_owned)),
+                )
+            })
+            .collect()
+    }
+
+    /// Returns the sums over all chains.
+    pub fn totals(&self) -> ChainTotals {
+        ChainTotals {
+            count: self.main.local().catalogue().iter().count(),
+            awake: self.set.all().len(),
+            cost: self.set.ledger.total(),
+            memory_bytes_max: self.set.memory_bytes_max.load(Relaxed),
+            disk_bytes_max: self.main.0.shared.policy.in_force().chains_disk_bytes_max,
+        }
     }
 
     /// Returns the names of all chains, in order.

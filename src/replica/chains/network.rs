@@ -1,5 +1,6 @@
 //! Shows a named chain its upstream network by the operator's name. Its clients neither see nor change the URL.
 
+use super::ledger::Ledger;
 use crate::fork::source::{ForkTarget, Upstream, UpstreamError};
 use futures::future::{BoxFuture, FutureExt as _, TryFutureExt as _, ready};
 use praline_chain::{
@@ -18,10 +19,16 @@ pub(super) struct Network {
     inner: Arc<dyn Upstream>,
     label: String,
     recipe: Recipe,
+    /// The ledger with the chain's number in it.
+    account: (Arc<Ledger>, u64),
 }
 
 impl Network {
-    pub(super) fn new(inner: Arc<dyn Upstream>, recipe: &Recipe) -> Self {
+    pub(super) fn new(
+        inner: Arc<dyn Upstream>,
+        recipe: &Recipe,
+        account: (Arc<Ledger>, u64),
+    ) -> Self {
         Self {
             inner,
             label: format!(
@@ -29,7 +36,15 @@ impl Network {
                 recipe.network.as_deref().unwrap_or_default()
             ),
             recipe: recipe.clone(),
+            account,
         }
+    }
+
+    fn count(&self, calls: usize) {
+        let (ledger, number) = &self.account;
+        ledger.change(*number, |account| {
+            account.cost.upstream_calls += calls as u64
+        });
     }
 
     /// Returns where the operator sets the network's URL.
@@ -87,6 +102,7 @@ impl Upstream for Network {
     }
 
     fn base(&self, target: ForkTarget) -> BoxFuture<'_, Result<ForkBase, UpstreamError>> {
+        self.count(1);
         self.hiding(self.inner.base(ForkTarget {
             url: None,
             chain_id: self.recipe.chain_id,
@@ -100,6 +116,7 @@ impl Upstream for Network {
         at: ForkPoint,
         keys: Vec<FactKey>,
     ) -> BoxFuture<'_, Result<Facts, UpstreamError>> {
+        self.count(keys.len());
         self.hiding(self.inner.facts(at, keys))
     }
 
@@ -108,6 +125,7 @@ impl Upstream for Network {
     }
 
     fn access_list(&self, at: ForkPoint, call: String) -> BoxFuture<'_, Vec<FactKey>> {
+        self.count(1);
         self.inner.access_list(at, call)
     }
 
@@ -117,6 +135,7 @@ impl Upstream for Network {
         method: String,
         params: String,
     ) -> BoxFuture<'_, Result<String, UpstreamError>> {
+        self.count(1);
         self.hiding(self.inner.call(at, method, params))
     }
 }

@@ -3,13 +3,20 @@
 //! *Invariants.* A chain is in memory once at most. It leaves the memory only when the store has all its entries, or
 //! with the checkpoint that lacks the chain.
 
-use super::{SteadyClock, log::ChainLog, network::Network};
+mod room;
+
+use super::{
+    SteadyClock,
+    ledger::Ledger,
+    log::ChainLog,
+    named::{ChainHost, HeldChain, Marks, NamedChain},
+    network::Network,
+};
 use crate::{
     Applier, EventSink, Prepared, Replica, StartError,
-    api::{ReadError, Unavailable},
+    api::ChainEvent,
     branch::BranchEnvironment,
     environment::Environment,
-    policy::InForce,
     shared::Shared,
     start::{Beside, Inner, load_or_begin},
 };
@@ -17,7 +24,7 @@ use alloy::primitives::Bytes;
 use futures::channel::oneshot;
 use parking_lot::Mutex;
 use praline_chain::{
-    archive::{Archive, ArchiveSnapshot, Batch, Nest, NestedStore, StoreError},
+    archive::{Archive, ArchiveSnapshot, Batch, Nest, StoreError},
     catalogue::{Catalogue, CatalogueChange, Listing, MAIN},
     spec::ChainSpec,
 };
@@ -27,106 +34,26 @@ use std::{
     collections::BTreeMap,
     sync::{
         Arc, OnceLock, Weak,
-        atomic::{AtomicBool, Ordering::Relaxed},
+        atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
     },
 };
-use tokio::sync::Notify;
+use tokio::sync::{Notify, Semaphore};
 
-/// The server of named chains. No method may block.
-pub trait ChainHost: Send + Sync {
-    /// Learns of a chain before its first event.
-    fn opened(&self, chain: &Arc<NamedChain>);
-    /// Learns that a chain has left the memory.
-    fn closed(&self, chain: &NamedChain);
+/// How much a sleeping chain is needed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Need {
+    /// It wakes if the budget has room for it.
+    IfRoom,
+    /// It wakes in any case.
+    Always,
 }
 
-/// What has happened to a chain since the upkeep last looked.
-#[derive(Debug, Default)]
-pub(super) struct Marks {
-    /// It was opened, or a member has asked for it.
-    pub(super) is_woken: AtomicBool,
-    pub(super) has_entries: AtomicBool,
-    /// A client of any member has used it.
-    pub(super) is_used: AtomicBool,
-    /// A client of this member has.
-    pub(super) is_used_here: AtomicBool,
-    /// When the other members were last told of that, on the monotonic clock.
-    pub(super) reported_ms: Mutex<Option<u64>>,
-    /// The settings that it was last compared with.
-    pub(super) checked: Mutex<Weak<InForce>>,
-}
-
-/// A named chain in memory.
-#[derive(derive_more::Debug)]
-#[debug("NamedChain({})", listing.name)]
-pub struct NamedChain {
-    pub(super) number: u64,
-    listing: Arc<Listing>,
-    store: Arc<NestedStore>,
-    pub(super) shared: Arc<Shared>,
-    applier: Mutex<Applier>,
-    /// `None` while the member does not serve the chain.
-    replica: Mutex<Option<Replica>>,
-    sink: Arc<OnceLock<EventSink>>,
-    is_deleted: AtomicBool,
-    is_published: AtomicBool,
-    pub(super) marks: Marks,
-}
-
-impl NamedChain {
-    /// Returns its name.
-    pub fn name(&self) -> &str {
-        &self.listing.name
-    }
-
-    /// Returns its number, which a later chain of the same name does not share.
-    pub fn number(&self) -> u64 {
-        self.number
-    }
-
-    /// Returns whether it is complete. Until then its blocks are the copied ones.
-    pub fn is_published(&self) -> bool {
-        self.is_published.load(Relaxed)
-    }
-
-    /// Returns its replica, unless it has left the memory.
-    pub fn replica(&self) -> Result<Replica, ReadError> {
-        let closed = || {
-            Unavailable {
-                outage: self.shared.outage(),
-                ..Unavailable::default()
-            }
-            .into()
-        };
-        self.replica.lock().clone().ok_or_else(closed)
-    }
-
-    /// Sets the receiver of its events, once.
-    pub fn send_events_to(&self, sink: EventSink) {
-        self.sink.get_or_init(|| sink);
-    }
-
-    /// Records that a client uses it, so that it neither sleeps nor expires.
-    pub fn touch(&self) {
-        self.marks.is_used.store(true, Relaxed);
-        self.marks.is_used_here.store(true, Relaxed);
-    }
-
-    pub(super) fn bytes(&self) -> u64 {
-        self.store.bytes() + self.shared.archive.pending_bytes() as u64
-    }
-
-    pub(super) fn is_deleted(&self) -> bool {
-        self.is_deleted.load(Relaxed)
-    }
-
-    fn flush(&self) -> Result<(), StoreError> {
-        // A chain that was closed meanwhile had nothing to write.
-        self.shared
-            .archive
-            .flush()
-            .or_else(|error| self.store.is_closed().then_some(()).ok_or(error))
-    }
+/// The reason why a chain stays out of the memory.
+#[derive(Debug)]
+pub(super) enum NotWoken {
+    Unknown,
+    NoRoom,
+    Damaged(StartError),
 }
 
 /// A deleted chain, until a stored checkpoint lacks it.
@@ -156,6 +83,7 @@ pub(crate) struct ChainSet {
     spec: Arc<ChainSpec>,
     /// Held while a chain enters or leaves the memory. Only its holder adds to `state.open`.
     opening: Mutex<()>,
+    waking: Semaphore,
     state: Mutex<State>,
     /// The main chain's replica, which owns this set.
     running: OnceLock<Weak<Inner>>,
@@ -165,6 +93,9 @@ pub(crate) struct ChainSet {
     host: OnceLock<Weak<dyn ChainHost>>,
     /// Wakes the upkeep.
     pub(crate) changed: Notify,
+    pub(super) ledger: Arc<Ledger>,
+    /// The budget of memory for the chains.
+    pub(super) memory_bytes_max: AtomicU64,
 }
 
 impl ChainSet {
@@ -173,12 +104,15 @@ impl ChainSet {
             nest: main.nest(),
             spec,
             opening: Mutex::default(),
+            waking: Semaphore::new(1),
             state: Mutex::default(),
             running: OnceLock::new(),
             applying: Mutex::default(),
             clock: Arc::default(),
             host: OnceLock::new(),
             changed: Notify::new(),
+            ledger: Arc::default(),
+            memory_bytes_max: u64::MAX.into(),
         })
     }
 
@@ -229,47 +163,103 @@ impl ChainSet {
         self.changed.notify_one();
     }
 
-    /// Returns a chain, which is read from the store on another thread if need be; `None` if it does not exist.
+    /// Holds a chain that is in memory. The lock keeps it from falling asleep between both steps.
+    fn hold(&self, number: u64) -> Option<HeldChain> {
+        self.state.lock().open.get(&number).map(HeldChain::new)
+    }
+
+    /// Returns a chain, which is read from the store on another thread if need be.
     pub(super) async fn wake(
         self: &Arc<Self>,
         main: &Arc<Shared>,
-        number: u64,
+        (number, need): (u64, Need),
         environment: &dyn Environment,
-    ) -> Result<Option<Arc<NamedChain>>, StartError> {
-        // The lock keeps it from falling asleep between both steps.
-        let mark = |chain: &Arc<NamedChain>| chain.marks.is_woken.store(true, Relaxed);
-        if let Some(chain) = self.state.lock().open.get(&number).cloned().inspect(mark) {
-            return Ok(Some(chain));
+    ) -> Result<HeldChain, NotWoken> {
+        if let Some(chain) = self.hold(number) {
+            return Ok(chain);
         }
+        // Chains open one at a time, and those that wait must not take the threads that prepare writes.
+        let _turn = self.waking.acquire().await;
         let (set, main, (sender, opened)) =
             (Arc::clone(self), Arc::clone(main), oneshot::channel());
         environment
-            .compute(Box::new(move || drop(sender.send(set.open(&main, number)))))
+            .compute(Box::new(move || {
+                drop(sender.send(set.open(&main, number, need)))
+            }))
             .await;
-        opened.await.unwrap_or(Ok(None))
+        opened.await.unwrap_or(Err(NotWoken::Unknown))
     }
 
-    fn open(&self, main: &Shared, number: u64) -> Result<Option<Arc<NamedChain>>, StartError> {
-        let _opening = self.opening.lock();
+    /// Returns the description of a chain, unless it is deleted.
+    fn listing(&self, main: &Shared, number: u64) -> Option<Arc<Listing>> {
         let is_deleted = self
             .state
             .lock()
             .deleted
             .iter()
             .any(|deleted| deleted.number == number);
-        let listing = main
-            .head()
+        main.head()
             .catalogue()
             .get(number)
             .filter(|_| !is_deleted)
-            .cloned();
-        let (None, Some(listing)) = (self.peek(number), listing) else {
-            return Ok(self.peek(number));
-        };
+            .cloned()
+    }
+
+    /// Opens a chain whatever the budget says; `None` if it does not exist.
+    fn open_always(&self, main: &Shared, number: u64) -> Result<Option<HeldChain>, StartError> {
+        match self.open(main, number, Need::Always) {
+            Err(NotWoken::Damaged(error)) => Err(error),
+            opened => Ok(opened.ok()),
+        }
+    }
+
+    fn open(&self, main: &Shared, number: u64, need: Need) -> Result<HeldChain, NotWoken> {
+        let opening = self.opening.lock();
+        if let Some(chain) = self.hold(number) {
+            return Ok(chain);
+        }
+        let listing = self.listing(main, number).ok_or(NotWoken::Unknown)?;
+        if !self.make_room_for(&opening, number) && need == Need::IfRoom {
+            return Err(NotWoken::NoRoom);
+        }
+        let chain = self
+            .load(main, number, listing)
+            .map_err(NotWoken::Damaged)?;
+        self.ledger.open(number);
+        let held = HeldChain::new(&chain);
+        chain.measure_state();
+        self.start(&chain);
+        if let Some(host) = self.host() {
+            host.opened(&chain);
+        }
+        self.state.lock().open.insert(number, chain);
+        // Its size may not have been known.
+        self.free_memory(&opening, 0, None);
+        drop(opening);
+        self.changed.notify_one();
+        Ok(held)
+    }
+
+    fn load(
+        &self,
+        main: &Shared,
+        number: u64,
+        listing: Arc<Listing>,
+    ) -> Result<Arc<NamedChain>, StartError> {
         let (store, spec) = (self.nest.store(number)?, Arc::new(listing.spec(&self.spec)));
         let sink = Arc::<OnceLock<EventSink>>::default();
-        let receiver = Arc::clone(&sink);
-        let events = Box::new(move |event| receiver.get().map_or((), |sink| sink(event)));
+        let (receiver, ledger) = (Arc::clone(&sink), Arc::clone(&self.ledger));
+        let events = Box::new(move |event| {
+            if let ChainEvent::Block(block) = &event {
+                ledger.change(number, |account| {
+                    account.cost.gas_used =
+                        account.cost.gas_used.saturating_add(block.header.gas_used);
+                });
+            }
+            if let Some(sink) = receiver.get() {
+                sink(event);
+            }
+        });
         let (mut shared, stored) = load_or_begin(
             &spec,
             main.archive.open_nested(Arc::clone(&store)),
@@ -281,7 +271,7 @@ impl ChainSet {
         shared.clock = Some(Arc::clone(&self.clock));
         shared.set_initializing(!listing.is_published);
         let shared = Arc::new(shared);
-        let chain = Arc::new(NamedChain {
+        Ok(Arc::new(NamedChain {
             number,
             is_published: listing.is_published.into(),
             listing,
@@ -291,18 +281,9 @@ impl ChainSet {
             replica: Mutex::default(),
             sink,
             is_deleted: AtomicBool::new(false),
-            marks: Marks {
-                is_woken: true.into(),
-                ..Marks::default()
-            },
-        });
-        self.start(&chain);
-        if let Some(host) = self.host() {
-            host.opened(&chain);
-        }
-        self.state.lock().open.insert(number, Arc::clone(&chain));
-        self.changed.notify_one();
-        Ok(Some(chain))
+            marks: Marks::default(),
+            ledger: Arc::clone(&self.ledger),
+        }))
     }
 
     /// Starts the replica of a chain, if the member serves chains.
@@ -325,6 +306,12 @@ impl ChainSet {
             main: main.shared.applied.clone(),
             own: Arc::clone(shared),
             store: Arc::clone(&chain.store),
+            set: main
+                .shared
+                .chains
+                .as_ref()
+                .map(Arc::downgrade)
+                .unwrap_or_default(),
         };
         let environment: Arc<dyn Environment> = Arc::new(BranchEnvironment {
             node: Arc::clone(&main.environment),
@@ -347,7 +334,11 @@ impl ChainSet {
             name => settings.networks.get(name),
         });
         if let Some(upstream) = upstream {
-            replica.set_upstream(Arc::new(Network::new(Arc::clone(upstream), recipe)));
+            replica.set_upstream(Arc::new(Network::new(
+                Arc::clone(upstream),
+                recipe,
+                (Arc::clone(&self.ledger), chain.number),
+            )));
         }
         *chain.replica.lock() = Some(replica);
     }
@@ -357,6 +348,8 @@ impl ChainSet {
         chain
             .shared
             .set_outage(Some(format!("the chain `{}` {reason}", chain.name())));
+        self.ledger
+            .change(chain.number, |account| account.cost.memory_bytes = 0);
         let replica = chain.replica.lock().take();
         drop(replica);
         if let Some(host) = self.host() {
@@ -373,12 +366,15 @@ impl ChainSet {
         // The genesis block follows from the catalogue.
         let is_stored =
             chain.shared.archive.is_flushed() || applier.applied_state().position.is_none();
+        if is_stored && chain.shared.archive.is_swept() {
+            self.remove_if(chain, || !chain.marks.is_woken.load(Relaxed));
+        }
+    }
+
+    /// Removes a stored chain from the memory, unless a request has come meanwhile. The caller holds `opening` and its applier.
+    fn remove_if(&self, chain: &NamedChain, is_unused: impl FnOnce() -> bool) {
         let mut state = self.state.lock();
-        if is_stored
-            && chain.shared.archive.is_swept()
-            && !chain.marks.is_woken.load(Relaxed)
-            && chain.shared.outage().is_none()
-        {
+        if is_unused() && !chain.is_held() && chain.shared.outage().is_none() {
             state.open.remove(&chain.number);
             drop(state);
             block_in_place(|| chain.store.close());
@@ -395,7 +391,11 @@ impl ChainSet {
     ) -> Result<(), ApplicationError> {
         loop {
             let found = self.peek(number).map_or_else(
-                || block_in_place(|| self.open(main, number)),
+                || {
+                    block_in_place(|| {
+                        Ok::<_, StartError>(self.open_always(main, number)?.as_deref().cloned())
+                    })
+                },
                 |chain| Ok(Some(chain)),
             );
             let failed = |error: &dyn std::fmt::Display| {
@@ -413,9 +413,19 @@ impl ChainSet {
             // It may have fallen asleep meanwhile.
             if !chain.store.is_closed() {
                 chain.marks.has_entries.store(true, Relaxed);
-                return applier
+                let newest_request = || chain.shared.head().sessions().newest();
+                let before = newest_request();
+                applier
                     .apply_named(&Payload(entry), term)
-                    .map_err(|error| failed(&error));
+                    .map_err(|error| failed(&error))?;
+                // A client's write through another member is a use, and an interval block is none.
+                if newest_request() != before {
+                    self.ledger.touch(number);
+                }
+                chain.measure_state();
+                drop(applier);
+                self.trim(Some(number));
+                return Ok(());
             }
         }
     }
@@ -446,6 +456,7 @@ impl ChainSet {
                     return Ok(());
                 }
                 let chain = state.open.remove(&number);
+                self.ledger.retain(|other| other != number);
                 state.deleted.push(Deleted {
                     number,
                     index,
@@ -503,7 +514,7 @@ impl ChainSet {
         for (number, _) in main.head().catalogue().iter() {
             // A chain without entries needs a checkpoint for its instance id.
             if self.nest.store(number)?.bytes() == 0
-                && let Some(chain) = self.open(main, number)?
+                && let Some(chain) = self.open_always(main, number)?
             {
                 chain.flush()?;
             }
@@ -535,6 +546,7 @@ impl ChainSet {
             }
         }
         let replaced = replace();
+        self.ledger.retain(|_| false);
         // The upkeep opens the configured chains again.
         self.changed.notify_one();
         Ok(replaced)
@@ -547,7 +559,13 @@ impl ChainSet {
         (number, request): (u64, Bytes),
         environment: &dyn Environment,
     ) -> Option<Bytes> {
-        let chain = self.wake(main, number, environment).await.ok()??;
+        // The peer has found room for the chain, and a write that finds none here gets its error from the producer.
+        let need = if request.is_empty() {
+            Need::IfRoom
+        } else {
+            Need::Always
+        };
+        let chain = self.wake(main, (number, need), environment).await.ok()?;
         if request.is_empty() {
             chain.marks.is_used.store(true, Relaxed);
             return None;

@@ -169,6 +169,7 @@ pub(super) async fn run(main: Weak<Inner>) {
         }
         chains.set.clock.steady_since_ms(&**environment);
         chains.load_configured().await;
+        chains.set.count_sleeping(&chains.main.0.shared);
         let (pause_ms, used) = upkeep.look(&chains);
         let pause_ms = pause_ms
             .into_iter()
@@ -201,6 +202,7 @@ impl Upkeep {
             let Some(listing) = main.catalogue().get(chain.number) else {
                 continue;
             };
+            chain.measure();
             let marks = &chain.marks;
             if marks.is_used_here.load(Relaxed) {
                 chains.report_use(&chain, listing);
@@ -234,6 +236,7 @@ impl Upkeep {
             }
             periods.push(chains.period_ms(listing));
         }
+        chains.set.trim(None);
         (periods.into_iter().min(), used)
     }
 

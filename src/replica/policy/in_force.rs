@@ -12,6 +12,8 @@ use praline_chain::{
 use serde_json::Value;
 use std::sync::Arc;
 
+const CHAINS_DISK_BYTES_DEFAULT: u64 = 32 << 30;
+
 /// The settings of a cluster, as a member applies them.
 #[derive(derive_more::Debug)]
 #[debug("InForce({keep:?})")]
@@ -19,6 +21,8 @@ pub(crate) struct InForce {
     /// The history of the chains that have no window of their own.
     pub(super) keep: KeepHistory,
     pub(crate) chains: Arc<ChainSettings>,
+    /// The stored size of all named chains together.
+    pub(crate) chains_disk_bytes_max: u64,
     /// Whether the settings are known well enough to delete data by them.
     pub(crate) may_delete: bool,
     pub(super) after_reset: Vec<Cheat>,
@@ -77,6 +81,9 @@ impl InForce {
                 .keep
                 .unwrap_or_else(|| kept(values.get(names::KEEP_BLOCKS))),
             chains: Arc::new(chains),
+            chains_disk_bytes_max: number(names::CHAINS_DISK_BYTES_MAX)
+                .or(sources.store_bytes_max)
+                .unwrap_or(CHAINS_DISK_BYTES_DEFAULT),
             may_delete,
             after_reset: (sources.after_reset.clone())
                 .unwrap_or_else(|| spec::after_reset(&sources.first, &asked)),

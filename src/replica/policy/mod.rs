@@ -34,6 +34,8 @@ pub(crate) struct Sources {
     pub(crate) keep: Option<KeepHistory>,
     /// The member's own settings for named chains, and the defaults of the cluster's.
     pub(crate) chains: Option<ChainSettings>,
+    /// The room for named chains in a store that is in memory.
+    pub(crate) store_bytes_max: Option<u64>,
 }
 
 #[derive(Debug)]
@@ -62,6 +64,7 @@ impl ChainPolicy {
             after_reset: None,
             keep: None,
             chains: None,
+            store_bytes_max: None,
         };
         Self {
             cluster: Arc::new(Mutex::new(State {

@@ -35,6 +35,9 @@ impl Producer {
     /// Waits until interval mining is due. A branch that is asleep waits for a client instead.
     pub(super) fn next_timer(&mut self) -> BoxFuture<'static, ()> {
         let timer = self.interval_timer();
+        if let Some(turn) = &self.interval_turn {
+            return turn.clone().map(drop).boxed();
+        }
         let Some(branch) = &self.shared.branch else {
             return timer;
         };
@@ -55,8 +58,26 @@ impl Producer {
         if (self.shared.branch.as_ref()).is_some_and(|branch| branch.activity.is_asleep()) {
             return;
         }
+        let mut turn = self.interval_turn.take();
+        if !self.is_due() {
+            return;
+        }
+        if let Some(pace) = self
+            .pace
+            .as_ref()
+            .filter(|_| self.shared.policy.is_on_demand())
+            && turn
+                .get_or_insert_with(|| pace.interval_turn())
+                .clone()
+                .now_or_never()
+                .is_none()
+        {
+            // The chain's writes go on meanwhile.
+            self.interval_turn = turn;
+            return;
+        }
         // The next write gets the reason, which saves a warning at each interval.
-        if self.is_due() && self.log.check_room().is_err() {
+        if self.log.check_room().is_err() {
             self.next_interval_ms = None;
         }
         self.mine_if_due().await;

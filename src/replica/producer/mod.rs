@@ -23,7 +23,13 @@ mod submission;
 mod tip;
 mod transactions;
 
-use crate::{environment::Environment, log::ReplicatedLog, message::Submitted, shared::Shared};
+use crate::{
+    environment::Environment,
+    log::ReplicatedLog,
+    message::Submitted,
+    pace::{IntervalTurn, Pace},
+    shared::Shared,
+};
 use futures::{FutureExt, StreamExt, future::BoxFuture, stream::FuturesUnordered};
 use panics::Panics;
 use praline_chain::{
@@ -61,7 +67,7 @@ const BATCH_MAX: usize = 4096;
 /// long after they were refused.
 const QUORUM_AGE: Duration = Duration::from_millis(20);
 /// A write's timeout divided by this is the time for building a block. Followers need as long to execute it.
-const BUILD_SHARE: u64 = 2;
+pub(super) const BUILD_SHARE: u64 = 2;
 /// The timeout of a majority's acknowledgement.
 const QUORUM_TIMEOUT: Duration = Duration::from_secs(1);
 /// The size of the transactions in a full entry. With the largest block on top, the entry is still below
@@ -79,6 +85,7 @@ pub(super) fn start(
     environment: &Arc<dyn Environment>,
     shared: Arc<Shared>,
     config: &crate::ReplicaConfig,
+    pace: Option<Arc<Pace>>,
 ) -> (Submissions, MissingLists) {
     let (submissions, queue) = Submissions::new();
     let (missing, missing_lists) = forking::missing_lists();
@@ -103,6 +110,8 @@ pub(super) fn start(
         in_flight: FuturesUnordered::new(),
         next_interval_ms: None,
         next_probe_ms: 0,
+        pace,
+        interval_turn: None,
         refusals: submissions.refusals(),
         refused: Vec::new(),
         postponed: VecDeque::new(),
@@ -145,6 +154,10 @@ struct Producer {
     next_interval_ms: Option<u64>,
     /// The time from which members are asked for their versions again, on the monotonic clock.
     next_probe_ms: u64,
+    /// `None` for a branch, which has no followers.
+    pace: Option<Arc<Pace>>,
+    /// The turn for which the overdue block of a named chain waits.
+    interval_turn: Option<IntervalTurn>,
     refusals: Refusals,
     /// The refused transactions of the current group.
     refused: Vec<(Reply, Rejection)>,

@@ -1,22 +1,21 @@
 //! Proposes entries, and responds to their requests when they are decided.
 
-mod pace;
-
 use super::{PIPELINE_MAX, Producer, Reply, Submission, refuse_without_leader, too_large};
-use crate::{message::Submitted, shared::Built};
+use crate::{message::Submitted, pace::Commit, shared::Built};
 use alloy::primitives::{Bytes, keccak256};
-use futures::future::BoxFuture;
+use futures::{FutureExt as _, StreamExt as _};
 use praline_chain::{
     Chain, Rejection,
     command::{Answer, Body, Entry, Envelope, Extension, Outcome},
 };
 use praline_consensus::{MAX_ENTRY_BYTES, ProposeError};
 use praline_types::{
-    LogPosition, Payload, RequestId,
+    Payload, RequestId,
     failpoint::{self, Failpoint},
     task::{block_in_place, block_in_place_if, yield_now},
 };
-use std::sync::Arc;
+use std::{pin::pin, sync::Arc};
+use tokio::sync::OwnedSemaphorePermit;
 
 /// The number of small writes to the key-value store in flight.
 const KV_WRITES_MAX: usize = 256;
@@ -93,10 +92,7 @@ impl Producer {
         built: Vec<praline_chain::BuiltBlock>,
         replies: Vec<Reply>,
     ) {
-        if pace::is_long_run(&answers) {
-            self.wait_for_followers().await;
-        }
-        self.wait_for_slot(in_flight_max(&body)).await;
+        let share = self.wait_for_room(&body, &built).await;
         let continues =
             continues(&answers, built.len()) || replies.iter().any(|reply| reply.has_begun);
         let Some(tip) = &mut self.tip else {
@@ -148,7 +144,10 @@ impl Producer {
                 next,
             });
         }
-        let committed = self.log.propose(payload);
+        let committed = self.log.propose(payload).shared();
+        if let Some((pace, share)) = self.pace.as_ref().zip(share) {
+            pace.hold(committed.clone(), share);
+        }
         if failpoint::is_enabled(Failpoint::AnsweredBeforeCommit) {
             self.respond_early(first.map(|(request, _)| request));
         }
@@ -157,11 +156,32 @@ impl Producer {
         yield_now().await;
     }
 
+    /// Waits until the log and the followers can take an entry, and returns its share of their [window](crate::pace).
+    async fn wait_for_room(
+        &mut self,
+        body: &Body,
+        built: &[praline_chain::BuiltBlock],
+    ) -> Option<OwnedSemaphorePermit> {
+        self.wait_for_slot(in_flight_max(body)).await;
+        let mut share = pin!(
+            self.pace
+                .as_ref()?
+                .share(body, built, self.shared.is_named)
+                .fuse()
+        );
+        loop {
+            futures::select_biased! {
+                share = share => return share,
+                done = self.in_flight.select_next_some() => self.finished(&done),
+            }
+        }
+    }
+
     /// Responds to the requests of an entry when it is decided. `first` is the first of them, and whether it is
     /// complete.
     fn wait_for(
         &mut self,
-        committed: BoxFuture<'static, Result<LogPosition, ProposeError>>,
+        committed: Commit,
         first: Option<(RequestId, bool)>,
         replies: Vec<Reply>,
         continues: bool,

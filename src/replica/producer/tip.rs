@@ -7,8 +7,7 @@ use praline_chain::{
     command::{Body, Envelope},
     history::History,
 };
-use praline_types::{LogIndex, LogPosition, MemberId, Term};
-use std::collections::BTreeMap;
+use praline_types::{LogPosition, Term};
 
 /// The chain after all entries in flight.
 #[derive(Debug)]
@@ -18,8 +17,6 @@ pub(super) struct Tip {
     lacks_positions: bool,
     /// The term of this leadership.
     pub(super) term: Term,
-    /// For each follower, the entry up to which the leader need not wait for it.
-    pub(super) followers: BTreeMap<MemberId, LogIndex>,
 }
 
 impl Tip {
@@ -29,7 +26,6 @@ impl Tip {
             chain: applied.clone(),
             lacks_positions: false,
             term,
-            followers: BTreeMap::new(),
         }
     }
 

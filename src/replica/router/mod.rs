@@ -19,6 +19,7 @@ use crate::{
     log::{ReplicatedLog, versions},
     members::Members,
     message::{self, Request, Response, Submitted},
+    pace::Pace,
     producer::{Submissions, too_large},
     read_index::{ReadIndex, ask, unavailable},
     shared::{PATIENCE_MS, Shared},
@@ -79,6 +80,7 @@ pub(super) struct Router {
     pub(super) limits: Arc<NodeLimits>,
     pub(super) certifier: Arc<Certifier>,
     pub(super) fetcher: Fetcher,
+    pub(super) pace: Option<Arc<Pace>>,
     /// The memory for large writes of other nodes, whose clients may have disconnected.
     pub(super) forwarded: ByteBudget,
     /// The router of the main chain, if this is that of a branch.

@@ -50,6 +50,6 @@ async fn a_long_run_waits_for_a_follower_that_is_behind_but_not_for_ever() {
     };
     let (mined, meanwhile) = futures::join!(mine, when_all_wait);
     mined.unwrap();
-    assert!((400..600).contains(&meanwhile), "{meanwhile}");
+    assert!((1..=256).contains(&meanwhile), "{meanwhile}");
     assert_eq!(height(), COUNT);
 }

@@ -347,6 +347,11 @@ impl Call {
         if self.is_turned_away() {
             return Err(self.refusal());
         }
+        if let (Some(gathered), Write::Cheat(cheat)) = (&self.caller.gathered, &write)
+            && let Some(written) = Box::pin(gathered.add(cheat.clone(), id)).await
+        {
+            return Ok(written?);
+        }
         Ok(match id {
             Some(id) => self.backend.write_once(write.into(), id).await?,
             None => self.backend.write(write).await?,

@@ -7,6 +7,7 @@ use super::{
     Context,
     access::{Client, Policy},
     attempt::Attempt,
+    gathered::GatheredCheats,
     quota::Quota,
     session::Session,
 };
@@ -18,7 +19,7 @@ use praline_chain::{
 };
 use praline_replica::api::Backend;
 use std::sync::Arc;
-use tokio::sync::Semaphore;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// The sender of a request.
 #[derive(Clone, Debug)]
@@ -43,6 +44,10 @@ pub(crate) struct Caller {
     pub(crate) front: Option<Policy>,
     /// Its HTTP request, if a proxy may repeat that at another member.
     pub(crate) attempt: Option<Arc<Attempt>>,
+    /// The cheats of its batch with which this call's cheat shares a commit.
+    pub(crate) gathered: Option<Arc<GatheredCheats>>,
+    /// Its place among the *guests*: the clients from outside that have no token, in a cluster that has tokens.
+    pub(crate) guest: Option<Arc<OwnedSemaphorePermit>>,
 }
 
 impl Caller {
@@ -60,6 +65,8 @@ impl Caller {
             is_forwarded: false,
             front: None,
             attempt: None,
+            gathered: None,
+            guest: None,
         }
     }
 

@@ -8,6 +8,7 @@
 //! The number of filters, the size of their events and the number of changes per response are limited. A filter that
 //! falls too far behind is removed, because a gap would mislead its client.
 
+mod rooms;
 pub(crate) mod shared;
 mod store;
 
@@ -21,7 +22,7 @@ use crate::protocol::{
     block_size::SHORT_BYTES,
     error::RpcError,
     format::{Json, joined, log, write_data},
-    limits::{FILTER_IDLE_SECONDS, Group, Limit, Limits},
+    limits::{FILTER_IDLE_SECONDS, Group, Limits},
     params::{FilterCriteria, FilterRange},
     response::too_large,
 };
@@ -29,10 +30,10 @@ use alloy::eips::BlockNumberOrTag;
 use parking_lot::{Mutex, MutexGuard};
 use praline_chain::block::BlockRecord;
 use praline_replica::{EventHook, api::ChainEvent, branch::BranchHandle};
-use praline_types::{ByteBudget, Reservation};
+use praline_types::Reservation;
+use rooms::{Owner, Rooms};
 use std::{ops::RangeInclusive, sync::Arc, time::Duration};
 use store::{ChainFilters, ChainId, Event, Filter, MAIN, SHARED, Store};
-use tokio::sync::Semaphore;
 
 /// The time without a poll after which a filter's client may be gone.
 const STALE: Duration = Duration::from_mins(5);
@@ -58,47 +59,6 @@ impl FilterKind {
     }
 }
 
-/// The filter quota of one group of clients.
-#[derive(Clone, Debug)]
-struct Room {
-    count: Limit,
-    criteria_bytes: Limit,
-    permits: Arc<Semaphore>,
-    /// The memory budget for the criteria of filters and subscriptions. It is separate, so that criteria cannot use up
-    /// the memory for events.
-    criteria_budget: ByteBudget,
-}
-
-impl Room {
-    fn new(limits: &Limits, group: Group) -> Self {
-        let (count, criteria_bytes) = (limits.filters(group), limits.criteria_bytes(group));
-        Self {
-            count,
-            criteria_bytes,
-            permits: Arc::new(Semaphore::new(count.value)),
-            criteria_budget: ByteBudget::new(criteria_bytes.value),
-        }
-    }
-
-    /// Returns whether three quarters of the filters or of their memory are in use.
-    fn is_scarce(&self) -> bool {
-        self.permits.available_permits() <= self.count.value / 4
-            || self
-                .criteria_budget
-                .reserve(self.criteria_bytes.value / 4)
-                .is_none()
-    }
-
-    fn reserve(&self, bytes: usize) -> Result<Reservation, RpcError> {
-        self.criteria_budget.reserve(bytes).ok_or_else(|| {
-            RpcError::server(format!(
-                "the filters and subscriptions of this node take too much memory: the limit in bytes is {}; remove some",
-                self.criteria_bytes
-            ))
-        })
-    }
-}
-
 /// The source of a chain's events.
 #[derive(Debug)]
 enum Source {
@@ -116,8 +76,7 @@ pub(crate) struct Filters {
     store: Arc<Mutex<Store>>,
     chain: ChainId,
     source: Source,
-    /// Indexed by [`Group`].
-    rooms: [Room; 3],
+    rooms: Arc<Rooms>,
     max_changes: usize,
     max_bytes: usize,
     idle: Duration,
@@ -131,7 +90,7 @@ impl Filters {
             store: Arc::new(Mutex::new(Store::new(limits.filter_bytes))),
             chain: MAIN,
             source: Source::Main(events.into()),
-            rooms: Group::ALL.map(|group| Room::new(limits, group)),
+            rooms: Arc::new(Rooms::new(limits)),
             max_changes: limits.filter_changes,
             max_bytes: limits.response_bytes,
             idle: limits.filter_idle,
@@ -151,10 +110,10 @@ impl Filters {
         }
     }
 
-    /// Creates an empty set for a named chain, with its own list of events. The number of filters has one limit.
-    pub(crate) fn apart(&self, limits: &Limits) -> Self {
+    /// Creates an empty set for a named chain, with its own list of events. All sets share the same limits.
+    pub(crate) fn apart(&self) -> Self {
         Self {
-            store: Arc::new(Mutex::new(Store::new(limits.filter_bytes))),
+            store: Arc::new(Mutex::new(self.store.lock().apart())),
             chain: MAIN,
             source: Source::Named,
             rooms: self.rooms.clone(),
@@ -172,13 +131,16 @@ impl Filters {
         }
     }
 
-    /// Returns whether the chain or one of its branches has a filter that was polled recently.
-    pub(crate) fn is_used(&self) -> bool {
+    /// Returns whether the chain or one of its branches has a filter that was polled recently, and whose group `counts`.
+    pub(crate) fn is_used_by(&self, counts: impl Fn(Group) -> bool) -> bool {
         let (now, store) = (self.host.uptime(), self.store.lock());
         let chains = store.chains().into_iter().filter_map(|id| store.get(id));
         chains
             .flat_map(|chain| chain.filters.values())
-            .any(|filter| now.saturating_sub(filter.used) < self.guaranteed_idle())
+            .any(|filter| {
+                counts(filter.owner.group)
+                    && now.saturating_sub(filter.used) < self.guaranteed_idle()
+            })
     }
 
     /// Returns the function with which the main chain moves each event from its channel to the filters.
@@ -214,16 +176,15 @@ impl Filters {
 
     fn expire(&self, now: Duration) {
         let mut store = self.current();
-        let idle_max = self.rooms.each_ref().map(|room| {
-            if room.is_scarce() {
-                self.guaranteed_idle()
-            } else {
-                self.idle
-            }
-        });
+        store.make_room(0);
+        let is_scarce = self.rooms.scarcity();
         for id in store.chains() {
             let stays = |filter: &Filter| {
-                let idle_max = idle_max[filter.group as usize];
+                let idle_max = if is_scarce(&filter.owner, &filter.place) {
+                    self.guaranteed_idle()
+                } else {
+                    self.idle
+                };
                 // The timeout of shared filters allows for the reports of other members.
                 (id == SHARED && idle_max == self.idle)
                     || now.saturating_sub(filter.used) < idle_max
@@ -237,36 +198,30 @@ impl Filters {
         self.change(|chain| chain.bytes())
     }
 
-    /// Returns a filter that holds its place within the limits of its group.
-    fn admit(&self, kind: Arc<FilterKind>, group: Group) -> Result<Filter, RpcError> {
-        let room = &self.rooms[group as usize];
-        let reservation = match &*kind {
-            FilterKind::Logs(_) => Some(room.reserve(kind.bytes())?),
-            FilterKind::Blocks | FilterKind::Transactions => None,
-        };
-        let Ok(permit) = Arc::clone(&room.permits).try_acquire_owned() else {
-            return Err(RpcError::server(format!(
-                "too many filters: the limit of this node is {}; uninstall some",
-                room.count
-            )));
-        };
+    /// Returns a filter that holds its place within the limits of its owner.
+    fn admit(&self, kind: Arc<FilterKind>, owner: Owner) -> Result<Filter, RpcError> {
         Ok(Filter {
+            place: self.rooms.place(&owner, kind.bytes())?,
             kind,
-            group,
+            owner,
             next: 0,
             earlier: None,
             polls: shared::Polls::default(),
             delivered: Arc::default(),
             used: self.host.uptime(),
-            held: (reservation, permit, None),
+            watcher: None,
         })
     }
 
-    /// Creates a local filter for a client of this group, and returns its id.
-    pub(crate) fn create(&self, kind: FilterKind, group: Group) -> Result<String, RpcError> {
+    /// Creates a local filter , and returns its id.
+    pub(crate) fn create(
+        &self,
+        kind: FilterKind,
+        owner: impl Into<Owner>,
+    ) -> Result<String, RpcError> {
         let (id, mut store) = (random_id(&*self.host)?, self.current());
-        let mut filter = self.admit(Arc::new(kind), group)?;
-        filter.held.2 = match &self.source {
+        let mut filter = self.admit(Arc::new(kind), owner.into())?;
+        filter.watcher = match &self.source {
             Source::Main(events) => {
                 store.channel.get_or_insert_with(|| events.subscribe());
                 None
@@ -306,7 +261,7 @@ impl Filters {
 
     /// Reserves memory for the criteria of a subscription of this group.
     pub(crate) fn reserve(&self, bytes: usize, group: Group) -> Result<Reservation, RpcError> {
-        self.rooms[group as usize].reserve(bytes)
+        self.rooms.reserve(bytes, group)
     }
 
     /// Returns whether a filter is a local one of this chain.

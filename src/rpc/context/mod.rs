@@ -13,6 +13,7 @@ pub(crate) mod event_bus;
 pub(crate) mod execution;
 pub(crate) mod failures;
 pub(crate) mod filters;
+pub(crate) mod gathered;
 pub(crate) mod host;
 pub(crate) mod logs;
 pub(crate) mod meter;
@@ -118,7 +119,7 @@ impl Context {
         }
         self.node.contracts.watch(backend.archive());
         Self {
-            filters: self.filters.apart(&self.node.limits),
+            filters: self.filters.apart(),
             node: Arc::clone(&self.node),
             events: EventBus::default(),
             printer: self.printer.beside(chain.name()),

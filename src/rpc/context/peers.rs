@@ -78,6 +78,14 @@ pub(crate) fn encode(value: &impl Serialize) -> Bytes {
     postcard::to_stdvec(value).unwrap_or_default().into()
 }
 
+/// Reads the last field of a message, which earlier versions neither send nor read.
+#[allow(clippy::unnecessary_wraps)] // serde wants this signature
+pub(crate) fn if_sent<'de, D: serde::Deserializer<'de>, T: Deserialize<'de> + Default>(
+    rest: D,
+) -> Result<T, D::Error> {
+    Ok(T::deserialize(rest).unwrap_or_default())
+}
+
 /// Sends a message; `None` if the member gives no response within `limit`.
 pub(crate) async fn ask<T: DeserializeOwned>(
     peers: &Peers,

@@ -1,4 +1,4 @@
-//! Divides the server's memory and concurrency among three groups of callers, so that no group can starve another.
+//! Divides the server's memory and concurrency among the groups of callers, so that no group can starve another.
 
 use crate::protocol::{
     error::RpcError,

@@ -16,11 +16,13 @@ use crate::{
 };
 use futures::{
     channel::oneshot,
-    future::{AbortHandle, Either, OptionFuture, abortable, select},
+    future::{AbortHandle, Either, abortable, select},
 };
 use praline_chain::cancel::CancelFlag;
 use std::{sync::Arc, time::Duration};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+
+const COPIES_MAX: usize = 2;
 
 /// A server's permits for blocking threads.
 #[derive(Debug)]
@@ -29,10 +31,14 @@ pub(crate) struct Workers {
     permits: Arc<Semaphore>,
     /// Caps the permits that remote machines and pages of other sites hold together.
     outside: Arc<Semaphore>,
+    /// Caps those of guests further, which leaves one for the holders of tokens.
+    guests: Arc<Semaphore>,
     /// The time limit for each job.
     limit: Duration,
     /// Indexed by [`Group`].
-    quotas: [Arc<Quota>; 3],
+    quotas: [Arc<Quota>; Group::ALL.len()],
+    /// The permits for copies of chains, each of which has a whole dump in memory.
+    pub(crate) copies: Semaphore,
 }
 
 /// Cancels work on drop.
@@ -61,6 +67,8 @@ impl Workers {
             host,
             permits: Arc::new(Semaphore::new(limits.evm_runs.max(1))),
             outside: Arc::new(Semaphore::new(limits.evm_runs.saturating_sub(1).max(1))),
+            guests: Arc::new(Semaphore::new(limits.evm_runs.saturating_sub(2).max(1))),
+            copies: Semaphore::new(COPIES_MAX),
             limit: limits.run,
             quotas: Group::ALL.map(|group| Arc::new(Quota::new(group, limits))),
         }
@@ -100,7 +108,10 @@ impl Workers {
         let running = run(
             Arc::clone(&self.host),
             Arc::clone(&self.permits),
-            (caller.quota.group != Group::Local).then(|| Arc::clone(&self.outside)),
+            [
+                caller.guest.as_ref().map(|_| Arc::clone(&self.guests)),
+                (caller.quota.group != Group::Local).then(|| Arc::clone(&self.outside)),
+            ],
             Arc::clone(&caller.threads),
             cancel.clone(),
             self.limit,
@@ -132,7 +143,7 @@ fn failed() -> RpcError {
 async fn run(
     host: Arc<dyn Host>,
     permits: Arc<Semaphore>,
-    outside: Option<Arc<Semaphore>>,
+    caps: [Option<Arc<Semaphore>>; 2],
     threads: Arc<Semaphore>,
     cancel: CancelFlag,
     limit: Duration,
@@ -142,10 +153,10 @@ async fn run(
     let Ok(own) = threads.acquire_owned().await else {
         return (stopping(), None);
     };
-    let outside = OptionFuture::from(outside.map(Semaphore::acquire_owned));
-    let Ok(outside) = outside.await.transpose() else {
-        return (stopping(), None);
-    };
+    let mut outside = Vec::new();
+    for cap in caps.into_iter().flatten() {
+        outside.extend(cap.acquire_owned().await);
+    }
     let Ok(permit) = permits.acquire_owned().await else {
         return (stopping(), None);
     };

@@ -1,14 +1,14 @@
 //! Runs the calls of a batch.
 //!
 //! A batch behaves as if its calls ran in order, which users rely on (set a timestamp, then mine). Consecutive calls
-//! that cannot affect each other run concurrently.
+//! that cannot affect each other run concurrently, and consecutive account cheats share a commit.
 
 use super::{
     Endpoint,
     dispatch::{Entry, Response},
 };
 use crate::{
-    context::caller::Caller,
+    context::{caller::Caller, gathered::GatheredCheats},
     methods::table::Concurrency,
     protocol::{
         error::RpcError,
@@ -25,10 +25,13 @@ use futures::{
 };
 use serde::{Deserialize, de::IgnoredAny};
 use serde_json::value::RawValue;
+use std::{pin::Pin, sync::Arc, task::Poll};
 use tokio::sync::OwnedSemaphorePermit;
 
 /// The maximum number of concurrent calls in a batch.
 const CONCURRENT_CALLS: usize = 256;
+/// The size of the parameters from which no further cheat joins a commit.
+const GATHERED_BYTES_MAX: usize = 1 << 20;
 
 impl Endpoint {
     /// Responds to a batch; `None` if it has only notifications.
@@ -79,6 +82,17 @@ impl Endpoint {
         let mut waiting = jsonrpc::in_turn(requests, &self.context.node.limits).peekable();
         while let Some(first) = waiting.next() {
             let concurrency = self.concurrency(first.as_ref().ok(), caller);
+            if concurrency == Concurrency::AccountCheats && self.context.node.host.uptime() <= end {
+                let others = std::iter::from_fn(|| {
+                    waiting
+                        .next_if(|next| self.concurrency(next.as_ref().ok(), caller) == concurrency)
+                });
+                let cheats = one_commit(std::iter::once(first).chain(others));
+                for response in Box::pin(self.run_cheats(cheats, caller, memory)).await {
+                    add(&mut reply, response);
+                }
+                continue;
+            }
             let mut running = FuturesOrdered::new();
             running.push_back(start(first, None));
             loop {
@@ -92,10 +106,7 @@ impl Endpoint {
                     running.push_back(start(next, Some(permit)));
                 }
                 match running.next().await {
-                    Some(Some((id, payload))) => {
-                        reply.write(if reply.is_empty() { b"[" } else { b"," });
-                        reply.add(id, payload);
-                    }
+                    Some(Some(response)) => add(&mut reply, response),
                     Some(None) => {}
                     None => break,
                 }
@@ -106,6 +117,40 @@ impl Endpoint {
         }
         reply.write(b"]");
         Some(reply)
+    }
+
+    /// Runs each call until its cheat is gathered, commits all, and then completes the calls in order.
+    async fn run_cheats<'a>(
+        &self,
+        requests: Vec<Entry<'a>>,
+        caller: &Caller,
+        memory: &ResponseMemory<'_>,
+    ) -> Vec<Response<'a>> {
+        let gathered = Arc::<GatheredCheats>::default();
+        let caller = Caller {
+            gathered: Some(Arc::clone(&gathered)),
+            ..caller.clone()
+        };
+        let mut calls = Vec::new();
+        for request in requests {
+            let (mut call, before) = (
+                future::maybe_done(self.dispatch_one(request, &caller, memory).boxed()),
+                gathered.count(),
+            );
+            future::poll_fn(|context| match call.poll_unpin(context) {
+                Poll::Pending if gathered.count() == before => Poll::Pending,
+                _ => Poll::Ready(()),
+            })
+            .await;
+            calls.push(call);
+        }
+        gathered.commit(&self.context).await;
+        let mut responses = Vec::new();
+        for mut call in calls {
+            (&mut call).await;
+            responses.extend(Pin::new(&mut call).take_output().flatten());
+        }
+        responses
     }
 
     /// Rejects a batch as geth does: with a list of one error, which carries the first call's id.
@@ -146,9 +191,38 @@ impl Endpoint {
             {
                 Concurrency::Alone
             }
+            // It compares its nonce with the account's, which an earlier cheat may have set.
+            Concurrency::AccountCheats
+                if self.context.node.persona().guards_pool
+                    && request.is_some_and(|request| request.method == "hardhat_setNonce") =>
+            {
+                Concurrency::Alone
+            }
             concurrency => concurrency,
         }
     }
+}
+
+fn add(reply: &mut Reply, (id, payload): Response<'_>) {
+    reply.write(if reply.is_empty() { b"[" } else { b"," });
+    reply.add(id, payload);
+}
+
+/// Takes the cheats that share a commit. A repeated request must be divided in the same way, so nothing but the request decides.
+fn one_commit<'a>(mut cheats: impl Iterator<Item = Entry<'a>>) -> Vec<Entry<'a>> {
+    let (mut taken, mut bytes) = (Vec::new(), 0);
+    while taken.len() < CONCURRENT_CALLS
+        && bytes < GATHERED_BYTES_MAX
+        && let Some(cheat) = cheats.next()
+    {
+        bytes += cheat
+            .as_ref()
+            .ok()
+            .and_then(|request| request.params)
+            .map_or(0, str::len);
+        taken.push(cheat);
+    }
+    taken
 }
 
 /// Returns whether the first parameter is a transaction without a gas limit.

@@ -1,7 +1,6 @@
 //! `chain_*`: further chains of the cluster, each with its own URL at every node.
 
 use super::{
-    Endpoint,
     branches::{self, methods::set_of},
     urls::Urls,
 };
@@ -25,7 +24,7 @@ use praline_chain::{
     dump::{self, Dump, DumpError},
 };
 use praline_replica::{
-    chains::{ChainError, ChainSummary, Chains, NewChain},
+    chains::{ChainCost, ChainError, ChainSummary, Chains, HeldChain, NewChain},
     load::LoadError,
 };
 use serde_json::{Value, json};
@@ -93,24 +92,24 @@ pub(crate) async fn open(
     chains: &Chains,
     context: &Context,
     name: &str,
-) -> Result<Arc<Urls>, ChainError> {
+) -> Result<(Arc<Urls>, Option<HeldChain>), ChainError> {
     let main = context.node.urls.upgrade();
     let urls = match (name, main) {
-        (MAIN, main) => main,
+        (MAIN, main) => main.map(|main| (main, None)),
         (_, main) => {
-            let chain = chains.open(name).await?;
-            main.and_then(|main| main.named(&chain))
+            let chain = chains.hold(name).await?;
+            main.and_then(|main| Some((main.named(&chain)?, Some(chain))))
         }
     };
     urls.ok_or_else(|| ChainError::Pending(name.to_owned()))
 }
 
 /// Returns the URLs of some chains; without names, of all that the caller reaches, with the main chain. The chains
-/// stay awake while the caller keeps their endpoints in `held`.
+/// stay awake while the caller keeps `held`.
 pub(super) async fn selected(
     call: &Call,
     names: Option<Vec<String>>,
-    held: &mut Vec<Arc<Endpoint>>,
+    held: &mut Vec<HeldChain>,
 ) -> Result<Vec<Arc<Urls>>, RpcError> {
     let chains = of(call)?;
     let mut all = chains.names().await?;
@@ -119,9 +118,9 @@ pub(super) async fn selected(
     let mut selected: Vec<Arc<Urls>> = Vec::new();
     for name in names.unwrap_or(all) {
         call.caller.check_chain(Some(&name))?;
-        let urls = open(&chains, call, &name).await?;
+        let (urls, chain) = open(&chains, call, &name).await?;
         if !selected.iter().any(|earlier| Arc::ptr_eq(earlier, &urls)) {
-            held.push(Arc::clone(&urls.main));
+            held.extend(chain);
             selected.push(urls);
         }
     }
@@ -200,6 +199,7 @@ impl Argument for ChainOptions {
 async fn create(call: Call, ChainOptions(mut new): ChainOptions) -> RpcResult {
     let (chains, name) = (of(&call)?, new.name.clone());
     call.caller.check_chain(Some(&name))?;
+    let mut copying = None;
     if let Some(from) = new.recipe.from.clone() {
         // The source of an existing copy may be gone.
         let earlier = chains
@@ -213,10 +213,14 @@ async fn create(call: Call, ChainOptions(mut new): ChainOptions) -> RpcResult {
                 (listing.recipe.network.clone(), listing.recipe.hardfork);
             new.recipe.chain_id = new.recipe.chain_id.or(listing.recipe.chain_id);
         } else {
+            copying = call.node.workers.copies.acquire().await.ok();
             copy(&call, &chains, &from, &mut new).await?;
         }
     }
-    chains.create(new).await?;
+    chains
+        .create_for(call.caller.grant.as_ref().map(|grant| grant.name()), new)
+        .await?;
+    drop(copying);
     let created = json!({"name": name, "url": call.url_at(Some(&name), ""), "chainId": chains.summary(&name)?.chain_id});
     Ok(Json::raw(created.to_string()))
 }
@@ -232,7 +236,8 @@ async fn copy(
         .split_once(branches::PREFIX)
         .map_or((from, None), |(name, branch)| (name, Some(branch)));
     call.caller.check_chain(Some(name))?;
-    let source = open(chains, call, name).await?.chain(branch)?;
+    let (urls, _held) = open(chains, call, name).await?;
+    let source = urls.chain(branch)?;
     let view = source.context().backend.branch_point().await?.view();
     let (chain, recipe) = (Arc::clone(view.chain()), &mut new.recipe);
     recipe.chain_id = recipe.chain_id.or(Some(chain.settings().chain_id));
@@ -295,6 +300,7 @@ async fn list(call: Call) -> RpcResult {
     };
     let mut names = chains.names().await?;
     names.retain(|name| call.caller.check_chain(Some(name)).is_ok());
+    let mut costs = chains.costs();
     let read = move || {
         let summaries = names.iter().map(|name| chains.summary(name));
         Ok(summaries
@@ -302,11 +308,21 @@ async fn list(call: Call) -> RpcResult {
             .collect::<Result<Vec<_>, _>>()?)
     };
     let summaries = call.run(read).await?;
-    let listed = summaries.iter().map(|summary| summary_json(&call, summary));
+    let listed = summaries.iter().map(|summary| {
+        summary_json(
+            &call,
+            summary,
+            costs.remove(&summary.listing.name).unwrap_or_default(),
+        )
+    });
     Ok(Json::raw(listed.collect::<Value>().to_string()))
 }
 
-fn summary_json(call: &Call, summary: &ChainSummary) -> Value {
+fn summary_json(
+    call: &Call,
+    summary: &ChainSummary,
+    (cost, creator): (ChainCost, Option<String>),
+) -> Value {
     let listing = &summary.listing;
     json!({
         "name": listing.name,
@@ -319,6 +335,12 @@ fn summary_json(call: &Call, summary: &ChainSummary) -> Value {
         "expiresAt": (listing.ttl_ms > 0 && !summary.is_configured).then_some(listing.expires_at_ms / 1000),
         "configured": summary.is_configured,
         "asleep": summary.is_asleep,
+        "memoryBytes": cost.memory_bytes,
+        "requests": cost.requests,
+        "gasUsed": cost.gas_used,
+        "upstreamCalls": cost.upstream_calls,
+        // The name of a token may be a person's address.
+        "creator": creator.filter(|_| call.caller.guest.is_none()),
     })
 }
 

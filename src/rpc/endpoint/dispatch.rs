@@ -134,6 +134,10 @@ impl Endpoint {
             return self.refusal(error);
         }
         #[cfg(feature = "server")]
+        if let Some(chain) = &context.named {
+            chain.count_request();
+        }
+        #[cfg(feature = "server")]
         let begun = context.node.host.uptime();
         let result = self.run(name, method, request, caller).await;
         let result = self.noted(method, result, caller);

@@ -1,7 +1,7 @@
 //! Reports calls to the program's log, without their secrets.
 
 use crate::{context::Context, methods::table::Method, protocol::response::ResponsePayload};
-use praline_chain::tokens::{PREFIX, hide};
+use praline_chain::{secrets::hide, tokens::PREFIX};
 
 /// Replaces possible secrets in the log.
 const HIDDEN: &str = "[…]";
@@ -24,9 +24,10 @@ pub(super) fn completed(
     } else {
         params.unwrap_or("[]")
     };
-    // A URL in the parameters may contain a token.
+    // A URL in the parameters may contain a token, or a provider's key.
     let is_shown = log.wants_bodies() || failure.is_some();
-    let hidden = (is_shown && params.contains(PREFIX)).then(|| hide(params));
+    let hidden =
+        (is_shown && (params.contains(PREFIX) || params.contains("://"))).then(|| hide(params));
     let params = hidden.as_deref().unwrap_or(params);
     if log.wants_bodies() {
         let json = if is_hidden {
@@ -42,8 +43,8 @@ pub(super) fn completed(
             log.failed(name, params, "hidden, because it may contain a secret");
         }
         Some(message) => match context.printer.narrator.as_ref().zip(explanation) {
-            Some((narrator, text)) => narrator.explained(name, params, message, text),
-            None => log.failed(name, params, message),
+            Some((narrator, text)) => narrator.explained(name, params, &hide(message), text),
+            None => log.failed(name, params, &hide(message)),
         },
         None => {}
     }

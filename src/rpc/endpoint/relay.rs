@@ -64,7 +64,10 @@ impl Urls {
                     );
                 }
             }
-            let quota = context.node.workers.quota(relayed.group);
+            let quota = context
+                .node
+                .workers
+                .quota(relayed.group.with_token(grant.is_some()));
             let caller = Caller {
                 client: relayed.client,
                 grant: grant.map(Arc::new),
@@ -176,7 +179,7 @@ async fn copied_branch(call: &Call, params: Option<&str>) -> Option<(Arc<Urls>, 
     };
     let (chain, branch) = from.split_once(branches::PREFIX)?;
     call.caller.check_chain(Some(chain)).ok()?;
-    let urls = chains::open(&chains::of(call).ok()?, call, chain)
+    let (urls, _) = chains::open(&chains::of(call).ok()?, call, chain)
         .await
         .ok()?;
     Some((urls, Name::Branch(branch.to_owned())))
@@ -217,7 +220,7 @@ fn message(call: &Call, method: &str, params: Option<&str>) -> Message {
         method: method.to_owned(),
         params: params.map(str::to_owned),
         client: caller.client,
-        group: call.group(),
+        group: call.group().place(),
         token: caller.grant.as_ref().map(|grant| grant.name().to_owned()),
         server_url: caller.server_url.as_deref().map(str::to_owned),
         front: caller.front.unwrap_or(call.node.policy),

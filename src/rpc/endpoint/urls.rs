@@ -8,6 +8,7 @@ use super::{
 use crate::{
     context::{Context, node::Node},
     methods::status_json,
+    protocol::limits::Group,
 };
 use parking_lot::Mutex;
 use praline_replica::chains::NamedChain;
@@ -55,7 +56,7 @@ impl Urls {
                 urls.clone(),
             )))),
             branches: self.branches.beside(),
-            providers: Providers::default(),
+            providers: self.providers.beside(),
             named: Mutex::default(),
         });
         let context = Arc::downgrade(urls.main.context());
@@ -88,10 +89,14 @@ impl Urls {
 
     /// Returns whether a client holds anything of this chain: a request, a socket, a branch, a chaos URL or a filter.
     fn is_held(&self) -> bool {
-        Arc::strong_count(&self.main) > 1
-            || !self.branches.is_empty()
+        Arc::strong_count(&self.main) > 1 || self.has_belongings(|_| true)
+    }
+
+    /// Returns whether this chain has a branch, a chaos URL, or a filter in use whose group `counts`.
+    pub(crate) fn has_belongings(&self, counts: impl Fn(Group) -> bool) -> bool {
+        !self.branches.is_empty()
             || !self.providers.all().is_empty()
-            || self.main.context().filters.is_used()
+            || self.main.context().filters.is_used_by(counts)
     }
 
     /// Returns the plain endpoint of a branch, or of the main chain.

@@ -50,6 +50,8 @@ pub(crate) enum Concurrency {
     Reads,
     /// Calls that send transactions.
     Sends,
+    /// Cheats that change one account. They run in order, and share a commit.
+    AccountCheats,
     /// None.
     Alone,
 }
@@ -164,6 +166,11 @@ impl Method {
     /// Marks a method that returns private keys.
     pub(crate) const fn local(self) -> Self {
         self.needs(Access::Secret, Concurrency::Reads)
+    }
+
+    /// Marks a method whose only write is one cheat that changes an account.
+    pub(crate) const fn account(self) -> Self {
+        self.needs(self.access, Concurrency::AccountCheats)
     }
 
     /// Lets no other call of a batch run concurrently.

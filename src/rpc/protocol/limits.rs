@@ -177,10 +177,40 @@ pub(crate) enum Group {
     Remote,
     /// The pages of other sites, wherever the browser runs.
     ForeignPages,
+    /// The holders of tokens among the last two. They have the limits of other machines, and resources of their own.
+    TokenHolders,
 }
 
 impl Group {
-    pub(crate) const ALL: [Self; 3] = [Self::Local, Self::Remote, Self::ForeignPages];
+    pub(crate) const ALL: [Self; 4] = [
+        Self::Local,
+        Self::Remote,
+        Self::ForeignPages,
+        Self::TokenHolders,
+    ];
+
+    /// Returns the group whose limits apply. Messages between members name this one, and the token beside it.
+    pub(crate) fn place(self) -> Self {
+        if self == Self::TokenHolders {
+            Self::Remote
+        } else {
+            self
+        }
+    }
+
+    /// Returns the group of a caller in this place.
+    pub(crate) fn with_token(self, has_token: bool) -> Self {
+        if has_token && self != Self::Local {
+            Self::TokenHolders
+        } else {
+            self
+        }
+    }
+
+    /// Returns whether these callers yield to the holders of tokens, in a cluster that has any.
+    pub(crate) fn is_anonymous(self) -> bool {
+        matches!(self, Self::Remote | Self::ForeignPages)
+    }
 }
 
 /// The gas limit of a call, as geth's `--rpc.gascap` and ganache's `miner.callGasLimit`.
@@ -255,13 +285,13 @@ macro_rules! limits {
         #[allow(dead_code)] // a limit that refuses nothing is read as a field
         impl Limits {
             $($(#[doc = $doc])+ pub(crate) fn $field(&self, group: Group) -> Limit {
-                Limit::new(stringify!($key), self.$field.number(), $parts[group as usize])
+                Limit::new(stringify!($key), self.$field.number(), $parts[group.place() as usize])
             })*
 
             /// Returns the description of each row, with its limit for each group.
             #[cfg(test)]
             fn rows(&self) -> Vec<(&'static str, [Limit; 3])> {
-                vec![$((concat!($($doc),+), Group::ALL.map(|group| self.$field(group)))),*]
+                vec![$((concat!($($doc),+), [Group::Local, Group::Remote, Group::ForeignPages].map(|group| self.$field(group)))),*]
             }
         }
     };

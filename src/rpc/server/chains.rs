@@ -34,11 +34,19 @@ impl ChainHost for ForChains {
     fn opened(&self, chain: &Arc<NamedChain>) {
         let _entered = self.runtime.enter();
         if let Some(urls) = self.shared.urls.add_named(chain) {
-            members::start(&self.shared.for_chain(urls), &self.connections);
+            members::start(&self.shared.for_chain(urls, None), &self.connections);
         }
     }
 
     fn closed(&self, chain: &NamedChain) {
         self.shared.urls.remove_named(chain);
+    }
+
+    fn needs(&self, chain: &NamedChain) -> bool {
+        let has_tokens = !self.shared.main().backend.local().tokens().is_empty();
+        self.shared
+            .urls
+            .named(chain)
+            .is_some_and(|urls| urls.has_belongings(|group| !has_tokens || !group.is_anonymous()))
     }
 }

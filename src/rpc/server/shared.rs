@@ -8,6 +8,7 @@ use crate::{
     server::config::{Allowed, RpcConfig},
 };
 use praline_net::limiter::{ConnectionLimiter, IdleSlot};
+use praline_replica::chains::HeldChain;
 use std::{io, net::SocketAddr, ops::Deref, path::PathBuf, sync::Arc, time::Duration};
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore, watch},
@@ -27,6 +28,8 @@ pub(crate) type IsLocal = fn(SocketAddr, Option<SocketAddr>) -> bool;
 pub(super) struct Shared {
     pub(super) urls: Arc<Urls>,
     common: Arc<Common>,
+    /// Keeps a named chain awake during a request, or for a socket.
+    _held: Option<HeldChain>,
 }
 
 impl Deref for Shared {
@@ -41,7 +44,7 @@ impl Deref for Shared {
 #[derive(Debug)]
 pub(super) struct Common {
     /// The memory for large requests in progress, indexed by [`Group`].
-    incoming: [Incoming; 3],
+    incoming: [Incoming; Group::ALL.len()],
     pub(super) origins: Allowed,
     pub(super) hosts: Allowed,
     pub(super) is_local: IsLocal,
@@ -58,6 +61,8 @@ pub(super) struct Common {
     pub(super) remote_idle: ConnectionLimiter,
     /// The permits for remote connections. Half of all connections are reserved for local clients.
     pub(super) remote_permits: Arc<Semaphore>,
+    /// The permits for the requests and sockets of guests, who may hold half of the remote connections.
+    pub(super) guests: Arc<Semaphore>,
     /// The permits for backups.
     pub(super) backups: Arc<Semaphore>,
     /// The connections of clients that are relayed to other members, or from them.
@@ -90,18 +95,27 @@ impl Shared {
             local_idle: ConnectionLimiter::default(),
             remote_idle: ConnectionLimiter::default(),
             remote_permits: Arc::new(Semaphore::new((limits.connections / 2).max(1))),
+            guests: Arc::new(Semaphore::new((limits.connections / 4).max(1))),
             backups: Arc::new(Semaphore::new(limits.backups)),
             streams: Streams::new(limits.send),
             has_filters_of_chains: false.into(),
         });
         let urls = Arc::clone(urls);
-        Arc::new(Self { urls, common })
+        Arc::new(Self {
+            urls,
+            common,
+            _held: None,
+        })
     }
 
     /// Returns the same state for a named chain.
-    pub(super) fn for_chain(&self, urls: Arc<Urls>) -> Arc<Self> {
+    pub(super) fn for_chain(&self, urls: Arc<Urls>, held: Option<HeldChain>) -> Arc<Self> {
         let common = Arc::clone(&self.common);
-        Arc::new(Self { urls, common })
+        Arc::new(Self {
+            urls,
+            common,
+            _held: held,
+        })
     }
 
     /// Returns the context of the chain, of which the others in [`Self::urls`] are branches.

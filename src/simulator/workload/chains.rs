@@ -40,6 +40,11 @@ pub(crate) fn settings(member: u64) -> ChainSettings {
     }
 }
 
+/// Returns a member's budget of memory. At the second member, chains keep making room for each other.
+pub(crate) fn memory_bytes(member: u64) -> u64 {
+    if member == 2 { 400 << 10 } else { u64::MAX }
+}
+
 /// What clients know of a chain.
 #[derive(Clone, Debug, Default)]
 struct Known {

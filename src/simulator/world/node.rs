@@ -200,6 +200,9 @@ pub(crate) async fn start(
         members.len() == 1,
     );
     let opened = opened.await.map_err(text)?;
+    opened
+        .prepared()
+        .limit_chains(crate::workload::chains::memory_bytes(owner.node), false);
     let applier = opened.prepared().applier();
     invariants.check_position(
         owner,

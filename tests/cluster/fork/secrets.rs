@@ -134,3 +134,39 @@ async fn the_key_of_a_provider_appears_nowhere() {
     assert_eq!(leaks(dir.path()), [""; 0]);
     stop(network).await;
 }
+
+#[tokio::test]
+async fn a_url_in_the_wrong_place_is_printed_without_its_key() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = crate::harness::Running::start(dir.path(), 1, &["--log-bodies"]).await;
+    let (own, key) = (
+        format!("--url=http://127.0.0.1:{}", node.port),
+        format!("http://127.0.0.1:{}/v2/{CANARY}", node.port),
+    );
+    std::fs::write(
+        dir.path().join("wrong.toml"),
+        format!("[chains.s]\nfork = \"{key}\""),
+    )
+    .unwrap();
+    for words in [
+        &["chain", "create", "x", "--fork", &key, &own][..],
+        &["chain", "create", "x", "--from", &key, &own],
+        &["chain", "delete", &key, &own],
+        &["--config=wrong.toml"],
+        &["--hardfork", &key],
+        &["--chains", &key],
+        &[&key],
+    ] {
+        let ended = run(dir.path(), words).await;
+        let printed = ended.stdout + &ended.stderr;
+        assert!(
+            !printed.is_empty() && !printed.contains(CANARY),
+            "{printed}"
+        );
+    }
+    let printed = node.stop().await;
+    assert!(
+        printed.contains("chain_create") && !printed.contains(CANARY),
+        "{printed}"
+    );
+}

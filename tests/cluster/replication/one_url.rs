@@ -82,9 +82,11 @@ fn hashes(logs: &[Value]) -> Vec<Value> {
 
 async fn subscribe(node: &Node, path: &str) -> WebSocketStream<TcpStream> {
     let stream = TcpStream::connect(node.rpc).await.unwrap();
-    let (mut socket, _) = client_async(format!("ws://{}{path}", node.rpc), stream)
-        .await
-        .unwrap();
+    // Python's `websocket-client` sends the server's own origin, as the node's page does.
+    let url = format!("ws://{}{path}", node.rpc).parse().unwrap();
+    let opening = tokio_tungstenite::tungstenite::ClientRequestBuilder::new(url)
+        .with_header("Origin", format!("http://{}", node.rpc));
+    let (mut socket, _) = client_async(opening, stream).await.unwrap();
     socket
         .send(Message::text(request(
             "eth_subscribe",

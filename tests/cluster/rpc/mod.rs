@@ -1,6 +1,7 @@
 //! Tests the methods on whole clusters.
 
 mod amsterdam;
+mod batches;
 mod cheats;
 mod execution_apis;
 mod habits;

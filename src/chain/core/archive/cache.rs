@@ -16,7 +16,7 @@ pub(super) struct BlockCache {
     /// Block numbers by the time of their last use.
     uses: BTreeMap<u64, u64>,
     clock: u64,
-    bytes: usize,
+    pub(super) bytes: usize,
     max_bytes: usize,
 }
 

@@ -38,6 +38,7 @@ mod repeated;
 mod rewound;
 mod rows;
 mod snapshot;
+mod spare;
 pub(crate) mod store;
 mod sweep;
 #[cfg(test)]

@@ -402,12 +402,6 @@ impl Archive {
         self.read().layers().all(|layer| layer.head.is_none())
     }
 
-    /// Returns whether the next flush removes blocks or versions from the store.
-    #[doc(hidden)]
-    pub fn has_unflushed_revert(&self) -> bool {
-        self.read().layers().any(|layer| layer.revert.is_some())
-    }
-
     /// Deletes some entries of chains that have ended, and returns whether more may be left. The caller holds the
     /// `flushing` lock.
     pub(super) fn sweep_ended(&self) -> Result<bool, StoreError> {

@@ -22,7 +22,7 @@ const ENTRY_BYTES: usize = 100;
 #[derive(Default)]
 pub(super) struct TraceCache {
     blocks: BTreeMap<u64, Bytes>,
-    bytes: usize,
+    pub(super) bytes: usize,
 }
 
 pub(super) fn key(number: u64) -> Vec<u8> {

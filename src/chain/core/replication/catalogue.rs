@@ -19,16 +19,45 @@ pub const MAIN: &str = "main";
 /// The length of a name.
 pub const NAME_BYTES_MAX: usize = 64;
 
-/// Refuses a name that would need escapes in a URL.
+/// The name of a chain, a branch or a chaos URL, which needs no escapes in a path.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct UrlName(String);
+
+impl TryFrom<String> for UrlName {
+    type Error = String;
+
+    fn try_from(name: String) -> Result<Self, String> {
+        let message =
+            || format!("a name must have 1 to {NAME_BYTES_MAX} letters, digits, `-` and `_`");
+        is_plain(&name, b"-_")
+            .then_some(Self(name))
+            .ok_or_else(message)
+    }
+}
+
+impl std::ops::Deref for UrlName {
+    type Target = str;
+
+    fn deref(&self) -> &str {
+        &self.0
+    }
+}
+
+impl From<UrlName> for String {
+    fn from(name: UrlName) -> Self {
+        name.0
+    }
+}
+
+/// Refuses a name that no named chain can have.
 pub fn check_name(name: &str) -> Result<(), String> {
     if name == MAIN {
         return Err(format!(
             "`{MAIN}` stands for the chain at the plain URL; choose another name"
         ));
     }
-    let message =
-        || format!("the name of a chain has 1 to {NAME_BYTES_MAX} letters, digits, `-` and `_`");
-    is_plain(name, b"-_").then_some(()).ok_or_else(message)
+    UrlName::try_from(name.to_owned()).map(drop)
 }
 
 fn is_plain(text: &str, signs: &[u8]) -> bool {
@@ -173,6 +202,9 @@ pub struct Catalogue {
     /// The chains whose `ttl` is the cluster's default.
     #[serde(rename = "defaultTtl", skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) default_ttl: BTreeSet<u64>,
+    /// The names of the tokens that have created chains.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) creators: BTreeMap<u64, String>,
 }
 
 impl Catalogue {
@@ -206,6 +238,11 @@ impl Catalogue {
     /// Returns whether a chain's `ttl` changes with the cluster's default.
     pub fn has_default_ttl(&self, number: u64) -> bool {
         self.default_ttl.contains(&number)
+    }
+
+    /// Returns the name of the token that has created a chain.
+    pub fn creator(&self, number: u64) -> Option<&str> {
+        self.creators.get(&number).map(String::as_str)
     }
 
     pub(super) fn set_lifetime(
@@ -291,6 +328,7 @@ impl Chain {
             CatalogueChange::Delete(number) => {
                 catalogue.chains.remove(number);
                 catalogue.default_ttl.remove(number);
+                catalogue.creators.remove(number);
             }
             CatalogueChange::Token(token, scope) => {
                 self.tokens.apply(&TokenChange::Create(token.clone()))?;

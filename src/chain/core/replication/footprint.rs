@@ -14,6 +14,12 @@ const ENTRY_BYTES: usize = 256;
 pub struct Footprint([usize; 5]);
 
 impl Footprint {
+    /// Returns the sum of the parts.
+    #[doc(hidden)]
+    pub fn bytes(&self) -> usize {
+        self.0.iter().sum()
+    }
+
     /// Returns the bytes by which the parts have grown since `earlier`. A part that has shrunk frees nothing, because
     /// the earlier chain still has it.
     pub fn growth_since(&self, earlier: &Self) -> usize {

@@ -10,6 +10,7 @@ pub(crate) mod footprint;
 pub mod kv;
 pub mod policy;
 pub(crate) mod positions;
+pub mod secrets;
 pub mod session;
 pub mod startup;
 pub mod tokens;

@@ -15,6 +15,7 @@ mod diff;
 mod known;
 mod leaf;
 mod overlay;
+mod size;
 #[cfg(test)]
 mod tests;
 mod trie;
@@ -38,6 +39,8 @@ pub use diff::StateDiff;
 pub(crate) use known::{OWN_STORAGE, is_ring};
 pub use overlay::StateOverlay;
 pub(crate) use overlay::Unknown;
+#[doc(hidden)]
+pub use size::StateSize;
 pub use witness::Touched;
 
 /// A value that is absent from a state although something refers to it.

@@ -1,14 +1,19 @@
-//! Keeps the filters of all chains of a node, and the events that they have not read.
+//! Keeps the filters of a replicated chain and its branches, and the events that they have not read.
 //!
 //! The filters of a chain share one list of events, and each keeps a cursor into it, so the cost of a new block does
-//! not depend on the number of filters. All lists share one limit, and the node's oldest event makes room.
+//! not depend on the number of filters. All stores of a node share one limit. One with more than an equal part of it
+//! makes room with its oldest event.
 //!
 //! *Invariant.* A filter has no gap: one whose unread event is dropped is removed.
 
-use super::{FilterKind, shared::Polls};
+use super::{
+    FilterKind,
+    rooms::{Owner, Place},
+    shared::Polls,
+};
 use crate::{
     context::delivered::Delivered,
-    protocol::{block_size::block_bytes, format::Json, limits::Group},
+    protocol::{block_size::block_bytes, format::Json},
 };
 use alloy::primitives::B256;
 use praline_chain::block::BlockRecord;
@@ -19,10 +24,7 @@ use std::{
     sync::Arc,
     time::Duration,
 };
-use tokio::sync::{
-    OwnedSemaphorePermit,
-    broadcast::{Receiver, error::TryRecvError},
-};
+use tokio::sync::broadcast::{Receiver, error::TryRecvError};
 
 /// The size of an event without its blocks, in bytes.
 const EVENT_BYTES: usize = 128;
@@ -62,7 +64,7 @@ pub(super) struct StoredEvent {
 #[derive(Debug)]
 pub(super) struct Filter {
     pub(super) kind: Arc<FilterKind>,
-    pub(super) group: Group,
+    pub(super) owner: Owner,
     /// The position from which on this filter needs the events.
     pub(super) next: u64,
     /// The logs of earlier blocks that the first poll returns, and their memory.
@@ -71,8 +73,9 @@ pub(super) struct Filter {
     pub(super) delivered: Arc<Delivered>,
     /// The time of the last request.
     pub(super) used: Duration,
-    /// The memory of its criteria, its place among the node's filters, and its hold on a branch's mining.
-    pub(super) held: (Option<Reservation>, OwnedSemaphorePermit, Option<Watcher>),
+    pub(super) place: Place,
+    /// Its hold on a branch's mining.
+    pub(super) watcher: Option<Watcher>,
 }
 
 /// Aggregates over a chain's filters, so that neither events nor requests have to iterate over them.
@@ -253,7 +256,15 @@ impl ChainFilters {
     }
 }
 
-/// The filters of a node.
+/// The events of all stores of a node.
+#[derive(Clone, Copy, Debug, Default)]
+struct Total {
+    bytes: usize,
+    /// The stores that have any.
+    stores: usize,
+}
+
+/// The filters of a replicated chain and its branches.
 #[derive(Debug, Default)]
 pub(super) struct Store {
     /// The chains that have filters.
@@ -267,13 +278,46 @@ pub(super) struct Store {
     /// The sum of all events.
     bytes: usize,
     bytes_max: usize,
+    total: Arc<parking_lot::Mutex<Total>>,
+}
+
+impl Drop for Store {
+    fn drop(&mut self) {
+        self.set_bytes(0);
+    }
 }
 
 impl Store {
     pub(super) fn new(bytes_max: usize) -> Self {
-        Self {
-            bytes_max,
-            ..Self::default()
+        let mut store = Self::default();
+        store.bytes_max = bytes_max;
+        store
+    }
+
+    /// Creates an empty store for a named chain, within the same limit.
+    pub(super) fn apart(&self) -> Self {
+        let mut store = Self::new(self.bytes_max);
+        store.total = Arc::clone(&self.total);
+        store
+    }
+
+    fn set_bytes(&mut self, bytes: usize) {
+        let (before, mut total) = (std::mem::replace(&mut self.bytes, bytes), self.total.lock());
+        total.bytes = total.bytes - before + bytes;
+        total.stores = total.stores - usize::from(before > 0) + usize::from(bytes > 0);
+    }
+
+    /// Drops the filters with the oldest events, until there is room for `added` bytes or other stores have to make it.
+    pub(super) fn make_room(&mut self, added: usize) {
+        let is_due = |store: &Self| {
+            let total = *store.total.lock();
+            total.bytes + added > store.bytes_max
+                && store.bytes + added > store.bytes_max / total.stores.max(1)
+        };
+        while is_due(self)
+            && let Some((oldest, first)) = self.oldest_event()
+        {
+            self.drop_filters(oldest, |filter| filter.next > first);
         }
     }
 
@@ -298,11 +342,12 @@ impl Store {
         let before = chain.stored_bytes;
         let result = work(chain);
         chain.drop_read_events();
-        self.bytes = self.bytes - before + chain.stored_bytes;
+        let bytes = self.bytes - before + chain.stored_bytes;
         if chain.filters.is_empty() {
             self.chains.remove(&id);
             self.channel.take_if(|_| id == MAIN);
         }
+        self.set_bytes(bytes);
         result
     }
 
@@ -345,11 +390,7 @@ impl Store {
 
     /// Stores an event, and makes room for it.
     pub(super) fn keep(&mut self, id: ChainId, position: u64, event: Event, bytes: usize) {
-        while self.bytes + bytes > self.bytes_max
-            && let Some((oldest, first)) = self.oldest_event()
-        {
-            self.drop_filters(oldest, |filter| filter.next > first);
-        }
+        self.make_room(bytes);
         let age = self.next_age;
         self.next_age += 1;
         if let Some(chain) = self.chains.get_mut(&id) {
@@ -360,7 +401,7 @@ impl Store {
                 age,
             });
             chain.stored_bytes += bytes;
-            self.bytes += bytes;
+            self.set_bytes(self.bytes + bytes);
         }
     }
 

@@ -2,9 +2,10 @@
 //!
 //! Calls are counted here; all other values are read at scrape time. Names follow geth and reth (with underscores), and
 //! hashicorp/raft for the consensus. Network and Raft log metrics are passed in as [`Collector`]s. Clients cannot
-//! choose the value of any label.
+//! raise the number of series without bound.
 
 mod chain;
+mod named;
 
 use super::usage::Usage;
 use praline_replica::api::Backend;
@@ -79,6 +80,7 @@ impl Metrics {
             "Time from a call to its response, writes included",
             seconds,
         );
+        registry.register_collector(Box::new(named::NamedCollector(Arc::clone(&backend))));
         registry.register_collector(Box::new(chain::ChainCollector(backend)));
         registry.register_collector(Box::new(chain::UsageCollector(usage)));
         for collector in more {

@@ -38,6 +38,8 @@ fn connection(workers: &Workers, group: Group, threads: usize) -> Caller {
         is_forwarded: false,
         front: None,
         attempt: None,
+        gathered: None,
+        guest: None,
     }
 }
 

@@ -1,6 +1,6 @@
 //! `branch_*`: in-memory copies of a chain on this node, each with its own URL.
 
-use super::{BranchName, BranchSet, BranchesError, Origin, PREFIX};
+use super::{BranchSet, BranchesError, Origin, PREFIX};
 use crate::{
     context::{
         call::{Call, RpcResult, is_pending},
@@ -16,6 +16,7 @@ use crate::{
 };
 use alloy::{eips::BlockId, primitives::hex};
 use praline_chain::catalogue::MAIN;
+use praline_chain::catalogue::UrlName;
 use praline_replica::branch::BranchPoint;
 use serde_json::{Map, json};
 use std::{
@@ -36,8 +37,8 @@ const NEW_BRANCH_BYTES: usize = 36 << 10;
 /// The settings of a new branch.
 #[derive(Debug, Default)]
 struct BranchOptions {
-    name: Option<BranchName>,
-    from: Option<BranchName>,
+    name: Option<UrlName>,
+    from: Option<UrlName>,
     block: Option<BlockId>,
     /// The idle timeout in seconds; 0 disables it.
     ttl: Option<Number<u64>>,
@@ -85,11 +86,11 @@ fn urls(call: &Call) -> Result<Arc<Urls>, BranchesError> {
 async fn create(call: Call, options: Option<BranchOptions>) -> RpcResult {
     let (urls, options) = (urls(&call)?, options.unwrap_or_default());
     let parent = match options.from {
-        Some(BranchName(from)) => urls.branches.get(&from)?.context().clone(),
+        Some(from) => urls.branches.get(&from)?.context().clone(),
         None => call.context.clone(),
     };
     let name = match options.name {
-        Some(BranchName(name)) => name,
+        Some(name) => name.into(),
         None => hex::encode(random::<8>(&*call.node.host)?),
     };
     let ttl = options
@@ -221,13 +222,13 @@ async fn at_block(head: BranchPoint, id: BlockId) -> Result<BranchPoint, RpcErro
 }
 
 /// Resets a branch and its chaos URLs to their initial state, with the others of its set.
-async fn reset(call: Call, name: BranchName) -> RpcResult {
-    for urls in set_of(&call, &urls(&call)?, &name.0) {
+async fn reset(call: Call, name: UrlName) -> RpcResult {
+    for urls in set_of(&call, &urls(&call)?, &name) {
         let reset = || {
-            urls.branches.reset(urls.main.context(), &name.0)?;
-            Ok(Arc::clone(urls.branches.get(&name.0)?.context()))
+            urls.branches.reset(urls.main.context(), &name)?;
+            Ok(Arc::clone(urls.branches.get(&name)?.context()))
         };
-        for provider in urls.providers.across_reset(&name.0, reset)? {
+        for provider in urls.providers.across_reset(&name, reset)? {
             provider.resume().await?;
         }
     }
@@ -236,11 +237,11 @@ async fn reset(call: Call, name: BranchName) -> RpcResult {
 
 /// Removes a branch with the others of its set, and returns whether it existed. A missing branch is not an error,
 /// because it may expire before a test's cleanup runs.
-async fn delete(call: Call, name: BranchName) -> RpcResult {
-    let all = set_of(&call, &urls(&call)?, &name.0);
+async fn delete(call: Call, name: UrlName) -> RpcResult {
+    let all = set_of(&call, &urls(&call)?, &name);
     Ok(Json::bool(
         all.iter()
-            .filter(|urls| urls.branches.delete(&name.0))
+            .filter(|urls| urls.branches.delete(&name))
             .count()
             > 0,
     ))

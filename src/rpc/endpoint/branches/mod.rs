@@ -14,6 +14,7 @@ use crate::{
     },
 };
 use parking_lot::Mutex;
+use praline_chain::catalogue::{NAME_BYTES_MAX, UrlName};
 use praline_replica::branch::{BranchError, BranchMemory, BranchPoint};
 use std::{
     collections::BTreeMap,
@@ -26,23 +27,10 @@ use std::{
 
 /// The URL path prefix of all branches.
 pub(crate) const PREFIX: &str = "/branch/";
-/// The maximum length of a name, in characters.
-const NAME_MAX: usize = 64;
 
-/// The name of a branch, which needs no escapes in a URL.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct BranchName(pub(crate) String);
-
-impl Argument for BranchName {
+impl Argument for UrlName {
     fn read(json: Input<'_>) -> Result<Self, String> {
-        let name = String::read(json)?;
-        let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
-        if (1..=NAME_MAX).contains(&name.len()) && name.chars().all(is_plain) {
-            return Ok(Self(name));
-        }
-        Err(format!(
-            "the name of a branch has 1 to {NAME_MAX} letters, digits, `-` and `_`"
-        ))
+        String::read(json)?.try_into()
     }
 }
 
@@ -280,5 +268,5 @@ impl Branches {
 
 fn unknown(name: &str) -> BranchesError {
     // Truncate the name, because it may come from a URL path of any length.
-    BranchesError::Unknown(name.chars().take(NAME_MAX).collect())
+    BranchesError::Unknown(name.chars().take(NAME_BYTES_MAX).collect())
 }

@@ -15,10 +15,8 @@ use crate::{
     },
 };
 use alloy::primitives::hex;
+use praline_chain::catalogue::UrlName;
 use std::{sync::Arc, time::Duration};
-
-/// The length of a name, in characters.
-const NAME_MAX: usize = 64;
 
 /// Changes of a provider: `{profile, seed, …faults}`.
 #[derive(Debug)]
@@ -99,14 +97,7 @@ impl Argument for Creation {
     fn read(json: Input<'_>) -> Result<Self, String> {
         let change = Change::read_with(json, &Change::KEYS)?;
         let fields = Fields::parse(json)?;
-        let name: Option<String> = fields.get(&["name"])?;
-        let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
-        let fits = |name: &str| (1..=NAME_MAX).contains(&name.len()) && name.chars().all(is_plain);
-        if !name.as_deref().is_none_or(fits) {
-            return Err(format!(
-                "name: 1 to {NAME_MAX} letters, digits, `-` and `_` are expected"
-            ));
-        }
+        let name = fields.get(&["name"])?.map(|name: UrlName| name.into());
         Ok(Self {
             name,
             branch: fields.get(&["branch"])?,

@@ -7,7 +7,7 @@ use crate::{
     context::{Context, host::random},
     protocol::{error::RpcError, limits::Group},
 };
-use parking_lot::Mutex;
+use parking_lot::{Mutex, MutexGuard};
 use praline_chain::chaos::UrlId;
 use praline_types::ByteBudget;
 use std::{
@@ -21,11 +21,13 @@ const MEMORY_BYTES: usize = 64 << 20;
 
 type ByName = BTreeMap<String, Arc<Provider>>;
 
-/// The providers of a node.
+/// The providers of a chain and its branches.
 #[derive(Debug)]
 pub(crate) struct Providers {
     by_name: Mutex<ByName>,
     memory: ByteBudget,
+    /// Those of all the node's chains, which have one limit.
+    of_node: Arc<Mutex<Vec<Weak<Provider>>>>,
 }
 
 impl Default for Providers {
@@ -33,11 +35,32 @@ impl Default for Providers {
         Self {
             by_name: Mutex::default(),
             memory: ByteBudget::new(MEMORY_BYTES),
+            of_node: Arc::default(),
         }
     }
 }
 
 impl Providers {
+    /// Creates an empty set for another chain, within the same limits.
+    pub(crate) fn beside(&self) -> Self {
+        Self {
+            by_name: Mutex::default(),
+            memory: self.memory.clone(),
+            of_node: Arc::clone(&self.of_node),
+        }
+    }
+
+    /// Locks the list of the node's providers, without those that have ended.
+    fn of_node(&self) -> MutexGuard<'_, Vec<Weak<Provider>>> {
+        let mut all = self.of_node.lock();
+        all.retain(|provider| {
+            provider
+                .upgrade()
+                .is_some_and(|provider| !provider.has_ended())
+        });
+        all
+    }
+
     pub(super) fn add(
         &self,
         name: String,
@@ -53,7 +76,7 @@ impl Providers {
             )));
         }
         let limit = chain.node.limits.chaos_urls(Group::Local);
-        limit.check(by_name.len() + 1, "chaos URLs")?;
+        limit.check(self.of_node().len() + 1, "chaos URLs")?;
         let provider = self.start(name.clone(), chain, origin, script)?;
         by_name.insert(name, Arc::clone(&provider));
         Ok(provider)
@@ -86,6 +109,7 @@ impl Providers {
             is_deleted: watch::Sender::new(false),
         });
         let weak: Weak<Provider> = Arc::downgrade(&provider);
+        self.of_node().push(weak.clone());
         chain.backend.add_chaos_url(id.number, weak);
         Ok(provider)
     }

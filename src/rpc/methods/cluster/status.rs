@@ -24,7 +24,7 @@ use praline_chain::{
     command::{Outcome, Write},
     dump::FactsFile,
 };
-use praline_replica::{CertificateError, api::ClusterStatus};
+use praline_replica::{CertificateError, api::ClusterStatus, chains::ChainTotals};
 use praline_types::{MemberId, MemberStatus};
 
 pub(super) const METHODS: &[Method] = methods![
@@ -105,7 +105,26 @@ pub(crate) fn status_json(context: &Context) -> Json {
         o.number("firstBlock", first_block(&*context.backend));
         o.number("snapshots", chain.snapshot_count());
         usage_fields(o, &context.node.usage);
+        // The constant keeps named chains out of the node for tabs.
+        if cfg!(feature = "server")
+            && let Some(totals) = context.backend.chains().map(|chains| chains.totals())
+            && totals.count > 0
+        {
+            o.object("chains", |o| chain_fields(o, &totals));
+        }
     })
+}
+
+fn chain_fields(o: &mut Object<'_>, totals: &ChainTotals) {
+    o.number("count", totals.count);
+    o.number("awake", totals.awake);
+    o.number("memoryBytes", totals.cost.memory_bytes);
+    o.number("memoryBytesMax", totals.memory_bytes_max);
+    o.number("diskBytes", totals.cost.disk_bytes);
+    o.number("diskBytesMax", totals.disk_bytes_max);
+    o.number("requests", totals.cost.requests);
+    o.number("gasUsed", totals.cost.gas_used);
+    o.number("upstreamCalls", totals.cost.upstream_calls);
 }
 
 fn usage_fields(o: &mut Object<'_>, usage: &Usage) {

@@ -26,11 +26,11 @@ use std::sync::Arc;
 
 pub(super) const METHODS: &[Method] = methods![
     cheat "anvil_mine" | "hardhat_mine" => mine;
-    cheat "anvil_setBalance" | "hardhat_setBalance" => set_balance;
-    cheat "anvil_addBalance" | "hardhat_addBalance" => add_balance;
-    cheat "anvil_setCode" | "hardhat_setCode" => set_code;
-    cheat "anvil_setNonce" | "hardhat_setNonce" => set_nonce;
-    cheat "anvil_setStorageAt" | "hardhat_setStorageAt" => set_storage_at;
+    cheat account "anvil_setBalance" | "hardhat_setBalance" => set_balance;
+    cheat account "anvil_addBalance" | "hardhat_addBalance" => add_balance;
+    cheat account "anvil_setCode" | "hardhat_setCode" => set_code;
+    cheat account "anvil_setNonce" | "hardhat_setNonce" => set_nonce;
+    cheat account "anvil_setStorageAt" | "hardhat_setStorageAt" => set_storage_at;
     cheat "anvil_impersonateAccount" | "hardhat_impersonateAccount" | "evm_unlockUnknownAccount" => impersonate;
     cheat "anvil_stopImpersonatingAccount" | "hardhat_stopImpersonatingAccount" | "evm_lockUnknownAccount" => stop_impersonating;
     cheat "anvil_autoImpersonateAccount" | "hardhat_autoImpersonateAccount" => auto_impersonate;

@@ -74,7 +74,7 @@ async fn create(call: &Call, kind: FilterKind) -> RpcResult {
     {
         return Ok(Json::text(&id));
     }
-    Ok(Json::text(&call.filters.create(kind, call.group())?))
+    Ok(Json::text(&call.filters.create(kind, &call.caller)?))
 }
 
 /// Returns the members with which a chain shares its filters.
@@ -106,7 +106,7 @@ async fn new_filter(call: Call, criteria: Option<FilterCriteria>) -> RpcResult {
     call.chain().await?;
     let id = call
         .filters
-        .create(FilterKind::Logs(criteria.clone()), call.group())?;
+        .create(FilterKind::Logs(criteria.clone()), &call.caller)?;
     if let Err(error) = look_back(&call.pinned(), &id, criteria, (from, to)).await {
         call.filters.remove(&id);
         return Err(error);

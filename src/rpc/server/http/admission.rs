@@ -27,7 +27,7 @@ use hyper::{
     body::Incoming,
     header::{self, HeaderValue},
 };
-use std::net::IpAddr;
+use std::{net::IpAddr, sync::Arc};
 
 /// Returns the caller of a request, and the reason if it is denied.
 pub(super) async fn admit(
@@ -64,7 +64,18 @@ pub(super) async fn admit(
         *url = [&**url, token::PATH, &secret].concat().into();
     }
     let is_missing = !is_public && context.node.policy.role_of(&caller).is_none();
-    (caller, denied.or(is_missing.then_some(Denied::Missing)))
+    let denied = denied.or(is_missing.then_some(Denied::Missing));
+    if denied.is_none()
+        && !is_public
+        && caller.quota.group.is_anonymous()
+        && !context.backend.local().tokens().is_empty()
+    {
+        let Ok(place) = Arc::clone(&shared.guests).try_acquire_owned() else {
+            return (caller, Some(Denied::TooManyGuests));
+        };
+        caller.guest = Some(Arc::new(place));
+    }
+    (caller, denied)
 }
 
 /// Returns the response for a denied caller. It has both a status and a JSON-RPC error, because clients show one or the
@@ -72,7 +83,7 @@ pub(super) async fn admit(
 pub(super) fn deny(denied: &Denied) -> Response<Parts> {
     let error = match denied {
         Denied::Missing | Denied::Unknown => RpcError::unauthorized(denied.to_string()),
-        Denied::Unconfirmed => RpcError::limit_exceeded(denied.to_string()),
+        Denied::Unconfirmed | Denied::TooManyGuests => RpcError::limit_exceeded(denied.to_string()),
     };
     let mut response = with_status(denied.status(), error);
     let scheme = HeaderValue::from_static("Bearer");

@@ -77,10 +77,12 @@ pub(super) async fn enter(
     if rest.ends_with(BACKUP) {
         return Err(RouteError::no_backup().into());
     }
-    Ok(Some(Box::pin(open(&name, shared)).await?))
+    // A guest's socket must not keep a chain from making room for the holders of tokens.
+    let holds = caller.guest.is_none() || !opens_websocket(request, shared);
+    Ok(Some(Box::pin(open(&name, holds, shared)).await?))
 }
 
-async fn open(name: &str, shared: &Shared) -> Result<Arc<Shared>, RouteError> {
+async fn open(name: &str, holds: bool, shared: &Shared) -> Result<Arc<Shared>, RouteError> {
     let (main, not_found) = (shared.main(), |message| RouteError {
         status: StatusCode::NOT_FOUND,
         message,
@@ -98,9 +100,11 @@ async fn open(name: &str, shared: &Shared) -> Result<Arc<Shared>, RouteError> {
             Ok(Ok(_))
         );
     let (status, message) = match chains::open(&all, main, name).await {
-        Ok(urls) => return Ok(shared.for_chain(urls)),
+        Ok((urls, held)) => return Ok(shared.for_chain(urls, held.filter(|_| holds))),
         Err(error @ ChainError::Unknown(_)) if is_current => (StatusCode::NOT_FOUND, error.to_string()),
         Err(ChainError::Unknown(_)) => (StatusCode::SERVICE_UNAVAILABLE, "this node does not know the chain, and cannot ask a majority of the cluster; try again".to_owned()),
+        // A proxy takes 503 for a fault of the member, and replaces the reason.
+        Err(error @ ChainError::Refused(_)) => (StatusCode::TOO_MANY_REQUESTS, error.to_string()),
         Err(error) => (StatusCode::SERVICE_UNAVAILABLE, error.to_string()),
     };
     Err(RouteError { status, message })

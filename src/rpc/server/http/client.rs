@@ -48,18 +48,18 @@ pub(crate) fn caller(
     });
     let client = of(headers, link.is_local, is_own_page);
     let is_foreign = is_foreign(headers, client);
-    // A page with a token does not count as a foreign page.
-    let group = if is_foreign && grant.is_none() {
+    let place = if is_foreign {
         Group::ForeignPages
-    } else if link.is_local && !is_foreign && !is_forwarded(headers) {
+    } else if link.is_local && !is_forwarded(headers) {
         Group::Local
     } else {
         Group::Remote
     };
+    let group = place.with_token(grant.is_some());
     let quota = context.node.workers.quota(group);
     let threads = match group {
         Group::ForeignPages => &quota.threads,
-        Group::Local | Group::Remote => &link.threads,
+        Group::Local | Group::Remote | Group::TokenHolders => &link.threads,
     };
     Caller {
         client,
@@ -72,6 +72,8 @@ pub(crate) fn caller(
         is_forwarded: is_forwarded(headers),
         front: link.front,
         attempt: None,
+        gathered: None,
+        guest: None,
     }
 }
 

@@ -30,13 +30,17 @@ pub(crate) enum Denied {
         "this node does not know the token, and cannot ask a majority of the cluster; try again"
     )]
     Unconfirmed,
+    #[error(
+        "clients without a token hold their whole share of the connections (`server.connections_max`); try again, or use a token"
+    )]
+    TooManyGuests,
 }
 
 impl Denied {
     pub(super) fn status(&self) -> StatusCode {
         match self {
             Self::Missing | Self::Unknown => StatusCode::UNAUTHORIZED,
-            Self::Unconfirmed => StatusCode::SERVICE_UNAVAILABLE,
+            Self::Unconfirmed | Self::TooManyGuests => StatusCode::SERVICE_UNAVAILABLE,
         }
     }
 }

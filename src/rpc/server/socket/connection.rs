@@ -192,13 +192,11 @@ async fn exchange<T: Transport>(
 
 /// Returns whether a connection is closed while its node is cut off, so that its client connects to another one.
 fn needs_majority(endpoint: &Endpoint, caller: &Caller, session: &Session) -> bool {
-    // The node's own page shows the partition, and a branch needs no other member.
-    let is_of_cluster = endpoint.node().peers().is_some()
-        && !caller.is_quiet
-        && endpoint.context().branch.is_none();
+    // A branch needs no other member. The node's own page may still subscribe to the cluster, to show the partition.
+    let is_of_cluster = endpoint.node().peers().is_some() && endpoint.context().branch.is_none();
     is_of_cluster
         && (session.waits_for_chain()
-            || (caller.client != Client::Local && !session.wants_cluster()))
+            || (caller.client != Client::Local && !caller.is_quiet && !session.wants_cluster()))
 }
 
 /// Responds to a message, and holds its memory reservation until then.

@@ -417,7 +417,7 @@ fn member(name: &str) -> Row {
             json!({"name": "ci", "role": "read"}),
             json!([1, "a", [], {}, {"name": "a"}, {"name": 1, "role": "read"}, {"name": "a", "role": "root"}]),
         ),
-        "BranchName" => (
+        "UrlName" => (
             "name",
             json!("a"),
             json!([1, true, [], {}, "", "a/b", "a".repeat(65)]),

@@ -70,6 +70,13 @@ pub enum PolicyChange {
         /// The time at which it is due, Unix milliseconds.
         expires_at_ms: u64,
     },
+    /// Records who has created a named chain.
+    Creator {
+        /// The chain's number.
+        number: u64,
+        /// The name of the creator's token.
+        token: String,
+    },
 }
 
 impl PolicyChange {
@@ -95,7 +102,9 @@ impl Chain {
     pub(crate) fn check_policy(&self, change: &PolicyChange) -> Result<(), Rejection> {
         match change {
             PolicyChange::Adopt { change, .. } => self.check_funding(change),
-            PolicyChange::Lifetime { number, .. } if self.catalogue().get(*number).is_none() => {
+            PolicyChange::Lifetime { number, .. } | PolicyChange::Creator { number, .. }
+                if self.catalogue().get(*number).is_none() =>
+            {
                 Err(Rejection::InvalidValue(
                     "the chain was deleted meanwhile".to_owned(),
                 ))
@@ -125,6 +134,11 @@ impl Chain {
                     self.follow_adopted();
                     self.apply_settings(change, history, changes)?;
                 }
+            }
+            PolicyChange::Creator { number, token } => {
+                Arc::make_mut(&mut self.appendix.catalogue)
+                    .creators
+                    .insert(*number, token.clone());
             }
             &PolicyChange::Lifetime {
                 number,

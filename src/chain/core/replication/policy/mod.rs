@@ -42,6 +42,8 @@ pub mod names {
     pub const CHAINS_MAX: &str = "cluster.chains_max";
     /// The stored size of a chain that is not configured.
     pub const CHAIN_BYTES_MAX: &str = "cluster.chain_bytes_max";
+    /// The stored size of all named chains together.
+    pub const CHAINS_DISK_BYTES_MAX: &str = "cluster.chains_disk_bytes_max";
     /// The seconds without use after which a chain without its own `ttl` ends.
     pub const CHAIN_TTL: &str = "cluster.chain_ttl_seconds";
     /// Precedes the name of a configured chain.

@@ -54,6 +54,9 @@ pub(crate) struct Copied {
     filters: Vec<CopiedFilter>,
     /// Each with its position and its size.
     events: Vec<(LogIndex, usize, wire::Happened)>,
+    /// The token of each filter.
+    #[serde(deserialize_with = "crate::context::peers::if_sent")]
+    tokens: Vec<Option<String>>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -101,10 +104,11 @@ impl Filters {
                 break;
             }
             first = filter.next;
+            copy.tokens.push(filter.owner.token.clone());
             copy.filters.push(CopiedFilter {
                 id: id.clone(),
                 kind: (&*filter.kind).into(),
-                group: filter.group,
+                group: filter.owner.group.place(),
                 next: filter.next,
                 polls: filter.polls,
                 lowest_delivered: filter.delivered.lowest(),
@@ -193,8 +197,10 @@ impl Filters {
         });
         let backlog = store.sharing.backlog.take_if(|_| copy.end >= first)?;
         store.sharing.end = copy.end;
+        let mut tokens = copy.tokens.into_iter();
         for copied in copy.filters {
-            if let Ok(filter) = self.admit(Arc::new(copied.kind.into()), copied.group) {
+            let owner = super::Owner::received(copied.group, tokens.next().flatten());
+            if let Ok(filter) = self.admit(Arc::new(copied.kind.into()), owner) {
                 let filter = Filter {
                     next: copied.next,
                     polls: copied.polls,

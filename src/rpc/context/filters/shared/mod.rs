@@ -12,6 +12,7 @@ mod wire;
 
 use super::{
     Changes, FilterKind, Filters, not_found,
+    rooms::Owner,
     store::{Event, Filter, MAIN, SHARED, Store},
 };
 use crate::{
@@ -50,6 +51,8 @@ enum Notice {
         id: String,
         kind: wire::Kind,
         group: Group,
+        #[serde(deserialize_with = "peers::if_sent")]
+        token: Option<String>,
     },
     /// Delivers the changes before `until`, unless the filter has had another poll since this `turn`.
     Deliver {
@@ -164,8 +167,14 @@ impl Filters {
             store.push_at(SHARED, index, event);
         }
         match notice.and_then(|notice| postcard::from_bytes(notice).ok()) {
-            Some(Notice::Create { id, kind, group }) => {
-                if let Ok(filter) = self.admit(Arc::new(kind.into()), group) {
+            Some(Notice::Create {
+                id,
+                kind,
+                group,
+                token,
+            }) => {
+                if let Ok(filter) = self.admit(Arc::new(kind.into()), Owner::received(group, token))
+                {
                     store.change(SHARED, |chain| {
                         chain.insert(
                             id,
@@ -313,12 +322,16 @@ pub(crate) async fn create(
     peers: &Peers,
     kind: &FilterKind,
 ) -> Result<Option<String>, RpcError> {
-    let (filters, group) = (&call.filters, call.group());
+    let (filters, owner) = (&call.filters, Owner::from(&call.caller));
     // With `reads = "local"`, a node serves filters without a majority.
     if !filters.finds_contact(peers).await || peers.all().iter().any(|peer| peer.is_older) {
         return Ok(None);
     }
-    let admit = || filters.admit(Arc::new(kind.clone()), group).map(drop);
+    let admit = || {
+        filters
+            .admit(Arc::new(kind.clone()), owner.clone())
+            .map(drop)
+    };
     admit()?;
     filters.until_copied(peers).await?;
     let id = random_id(&*filters.host)?;
@@ -327,7 +340,8 @@ pub(crate) async fn create(
         &Notice::Create {
             id: id.clone(),
             kind: kind.into(),
-            group,
+            group: owner.group.place(),
+            token: owner.token.clone(),
         },
     )
     .await

@@ -1,0 +1,83 @@
+//! Gathers the consecutive account cheats of a batch, so that they share one entry of the log.
+//!
+//! *Invariant.* Each cheat has the result that it would have alone. The shared entry takes effect whole or not at all,
+//! and after a refusal each call sends its own.
+
+use super::Context;
+use alloy::primitives::Keccak256;
+use futures::channel::oneshot;
+use parking_lot::Mutex;
+use praline_chain::command::{Cheat, Command, Extension, Outcome};
+use praline_replica::api::WriteError;
+use praline_types::RequestId;
+
+type Written = Result<Outcome, WriteError>;
+
+/// The cheats that wait for their commit, in the order of their calls.
+#[derive(Debug, Default)]
+pub(crate) struct GatheredCheats(Mutex<Vec<Waiting>>);
+
+#[derive(Debug)]
+struct Waiting {
+    cheat: Cheat,
+    /// The id that it has in all attempts of its request.
+    id: Option<RequestId>,
+    result: oneshot::Sender<Written>,
+}
+
+impl GatheredCheats {
+    pub(crate) fn count(&self) -> usize {
+        self.0.lock().len()
+    }
+
+    /// Adds a cheat, and waits for [`Self::commit`]. `None`: nothing was written, so the call must send the cheat itself.
+    pub(super) async fn add(&self, cheat: Cheat, id: Option<RequestId>) -> Option<Written> {
+        let (result, received) = oneshot::channel();
+        self.0.lock().push(Waiting { cheat, id, result });
+        received.await.ok()
+    }
+
+    /// Writes the cheats, and wakes their calls.
+    pub(crate) async fn commit(&self, context: &Context) {
+        let waiting = std::mem::take(&mut *self.0.lock());
+        // For such a member, the entry may be split, and could then be refused halfway.
+        let has_older = context
+            .peers()
+            .is_some_and(|peers| peers.all().iter().any(|peer| peer.is_older));
+        if waiting.len() < 2 || has_older {
+            return;
+        }
+        match write(context, &waiting).await {
+            Ok(None) | Err(WriteError::Rejected(_)) => {}
+            written => {
+                for call in waiting {
+                    drop(call.result.send(written.clone().map(|_| Outcome::Done)));
+                }
+            }
+        }
+    }
+}
+
+/// Writes one entry; `None` if an earlier attempt has begun to send the cheats one by one.
+async fn write(context: &Context, waiting: &[Waiting]) -> Result<Option<Outcome>, WriteError> {
+    let extension =
+        Extension::AccountCheats(waiting.iter().map(|call| call.cheat.clone()).collect());
+    let ids: Vec<_> = waiting.iter().filter_map(|call| call.id).collect();
+    if ids.is_empty() {
+        return context.backend.write_extension(extension).await.map(Some);
+    }
+    let (chain, mut hasher) = (context.backend.read().await?, Keccak256::new());
+    for id in &ids {
+        if chain.sessions().get(id).is_some() {
+            return Ok(None);
+        }
+        hasher.update(id.0);
+    }
+    let hash = hasher.finalize();
+    let id = RequestId(std::array::from_fn(|index| hash[index]));
+    context
+        .backend
+        .write_once(Command::Extension(extension), id)
+        .await
+        .map(Some)
+}
