@@ -5,7 +5,7 @@
 use crate::{
     api::ChainEvent,
     shared::{Built, Next, Shared},
-    transfer::snapshot::{self, StoredChain, WireStored},
+    snapshot::{self, StoredChain, WireStored},
 };
 use alloy::primitives::keccak256;
 use praline_chain::{

@@ -1,5 +1,8 @@
 //! Implements [`Backend`] for a running member: its reads, writes and status.
 
+pub(crate) mod interface;
+mod policy;
+
 use crate::{
     api::{Backend, ClusterStatus, ReadError, WriteError},
     branch::{BranchError, BranchPoint},
@@ -8,12 +11,13 @@ use crate::{
         collect::{CertificateError, CertifierContext},
     },
     chains::Chains,
-    fork::source::{ForkTarget, Upstream, UpstreamError},
+    config::Reads,
     log::LogStatus,
     peers::Peers,
     read_index::unavailable,
     shared::EventHook,
-    start::{COPY_PAUSE, Reads, Replica},
+    start::{COPY_PAUSE, Replica},
+    upstream::{ForkTarget, Upstream, UpstreamError},
 };
 use alloy::primitives::B256;
 use futures::future::BoxFuture;

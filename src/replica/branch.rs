@@ -5,7 +5,6 @@
 //!
 //! *Invariant.* A branch changes the main chain in one way: it adds facts of a fork, which all chains share.
 
-mod environment;
 mod handle;
 mod log;
 mod memory;
@@ -13,11 +12,11 @@ mod memory;
 use super::{
     EventSink, Replica, ReplicaConfig,
     api::{ReadError, WriteError},
-    environment::Environment,
+    environment::{BranchEnvironment, Environment},
     router::Router,
     shared::Shared,
+    snapshot::StoredChain,
     start::{Beside, Prepared},
-    transfer::snapshot::StoredChain,
 };
 use log::BranchLog;
 use parking_lot::MutexGuard;
@@ -31,7 +30,6 @@ use praline_types::{LogPosition, task::block_in_place};
 use std::sync::Arc;
 use tokio::sync::Semaphore;
 
-pub(crate) use environment::BranchEnvironment;
 pub use handle::{BranchHandle, Watcher};
 pub use memory::BranchMemory;
 

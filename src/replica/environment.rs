@@ -1,5 +1,8 @@
 //! Defines the environment of the replica: time, randomness and tasks.
 
+mod branch;
+
+pub(crate) use branch::BranchEnvironment;
 use futures::future::BoxFuture;
 use praline_types::RequestId;
 use std::{fmt, time::Duration};

@@ -18,10 +18,11 @@ pub mod certificate;
 #[doc(hidden)]
 pub mod chains;
 pub mod chaos;
+mod config;
 mod contact;
 pub mod environment;
 pub mod faults;
-mod fork;
+mod fetcher;
 pub mod log;
 mod members;
 mod message;
@@ -34,6 +35,7 @@ mod read_index;
 mod router;
 mod shared;
 mod siblings;
+mod snapshot;
 mod start;
 #[cfg(any(test, feature = "test-utils"))]
 #[allow(clippy::missing_panics_doc)]
@@ -41,10 +43,11 @@ pub mod testing;
 #[cfg(test)]
 mod tests;
 mod transfer;
+pub mod upstream;
 
 pub use applier::Applier;
 pub use certificate::collect::{CertificateError, Sign};
-pub use fork::source as upstream;
+pub use config::{Reads, ReplicaConfig};
 pub use log::raft::RaftLog;
 pub use members::follow::{MembersChange, follow_members};
 #[cfg(any(test, feature = "fuzzing"))]
@@ -52,8 +55,9 @@ pub use message::fuzz_messages;
 pub use producer::mine::MINE_COUNT_MAX;
 pub use shared::{EventHook, EventSink};
 pub use siblings::Siblings;
-pub use start::{Prepared, Reads, Replica, ReplicaConfig, prepare};
-pub use transfer::{backup, import, load, snapshot::StartError};
+pub use snapshot::StartError;
+pub use start::{Prepared, Replica, prepare};
+pub use transfer::{backup, import, load};
 
 praline_types::feature_gate!(if_fuzzing, "fuzzing");
 praline_types::feature_gate!(if_test_utils, "test-utils");

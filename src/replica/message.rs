@@ -1,7 +1,7 @@
 //! Defines the requests between members beside Raft: clients' writes, the read index and signatures. The encoding is
 //! postcard.
 
-use crate::fork::source::UpstreamError;
+use crate::upstream::UpstreamError;
 use alloy::primitives::{B256, B512, Bytes};
 use praline_chain::{
     ForkBase, ForkPoint, Rejection,

@@ -1,5 +1,7 @@
 //! Holds the state that the applier writes and all other parts read.
 
+mod pending_requests;
+
 use crate::{
     api::ChainEvent,
     branch::BranchHandle,
@@ -7,10 +9,11 @@ use crate::{
     contact::Contact,
     peers::Listener,
     policy::ChainPolicy,
-    router::pending_requests::PendingRequests,
+    siblings::Siblings,
 };
 use alloy::primitives::B256;
 use parking_lot::{Mutex, MutexGuard, RwLock, RwLockReadGuard};
+use pending_requests::PendingRequests;
 use praline_chain::{
     AdvancedChain, BuiltBlock, Chain, ChainPoint, Difference, Divergence, Positions,
     archive::{Archive, StoreError},
@@ -107,7 +110,7 @@ pub(super) struct Shared {
     pub(super) chaos_urls: crate::chaos::ChaosUrls,
     pub(super) observed: crate::observer::Observed,
     /// The members in this process; see [`crate::Replica::join`].
-    pub(super) siblings: OnceLock<crate::Siblings>,
+    pub(super) siblings: OnceLock<Siblings>,
     /// The contact with the other members; a branch and a single node have none.
     pub(super) contact: OnceLock<Arc<Contact>>,
     pub(super) listener: OnceLock<Weak<dyn Listener>>,

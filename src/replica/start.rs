@@ -4,9 +4,10 @@ use crate::{
     applier::Applier,
     certificate::collect::Sign,
     chains::ChainSet,
+    config::ReplicaConfig,
     contact::Contact,
     environment::Environment,
-    fork::{fetcher::Fetcher, source::Upstream},
+    fetcher::Fetcher,
     log::ReplicatedLog,
     members::Members,
     pace::Pace,
@@ -14,44 +15,18 @@ use crate::{
     read_index::ReadIndex,
     router::{FORWARDED_TOTAL_MAX, Router},
     shared::{EventSink, Shared},
-    transfer::snapshot::{StartError, StoredChain, load},
+    snapshot::{StartError, StoredChain, load},
+    upstream::Upstream,
 };
 use alloy::primitives::{B256, Bytes};
 use futures::future::BoxFuture;
 use praline_chain::{Chain, Positions, archive::Archive, command::Cheat, spec::ChainSpec};
-use praline_consensus::{AppliedState, Membership};
-use praline_types::{ByteBudget, LogIndex, Member, MemberId};
+use praline_consensus::AppliedState;
+use praline_types::{ByteBudget, LogIndex};
 use std::{
-    collections::BTreeMap,
     sync::{Arc, Weak},
     time::Duration,
 };
-
-/// The consistency of reads.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Reads {
-    /// Every read sees everything acknowledged before it.
-    #[default]
-    Linearizable,
-    /// Each read sees the state of this node.
-    Local,
-}
-
-/// The settings of a replica.
-#[derive(Clone, Debug)]
-pub struct ReplicaConfig {
-    /// The id of this node.
-    pub id: MemberId,
-    /// The members of the config, by id. They apply until the log has a membership, and give the addresses.
-    pub members: BTreeMap<MemberId, Member>,
-    /// The time limit of writes and reads.
-    pub timeout_ms: u64,
-    /// The consistency of reads.
-    pub reads: Reads,
-    /// The limits on what this node executes and admits.
-    pub limits: Arc<praline_chain::limits::NodeLimits>,
-}
 
 /// A loaded chain, ready for its log.
 #[derive(derive_more::Debug)]
@@ -350,29 +325,6 @@ impl Replica {
     /// make the rest fail.
     pub fn set_filling(&self, is_initializing: bool) {
         self.0.shared.set_initializing(is_initializing);
-    }
-}
-
-impl ReplicaConfig {
-    fn membership(&self) -> Membership {
-        Membership {
-            members: self.members.clone(),
-            voters: self.members.keys().copied().collect(),
-            index: None,
-        }
-    }
-
-    /// Returns a member with the address in this node's config. The log has the address from the start of the cluster.
-    pub fn located(&self, member: Member) -> Member {
-        let own = self.members.values();
-        let mut own = own.filter(|configured| configured.public_key == member.public_key);
-        match own.next() {
-            Some(own) => Member {
-                name: member.name,
-                ..own.clone()
-            },
-            None => member,
-        }
     }
 }
 

@@ -7,6 +7,7 @@ mod divergence;
 mod extensions;
 mod fees;
 mod forking;
+mod layers;
 mod mining;
 mod older;
 mod pace;

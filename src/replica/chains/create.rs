@@ -7,9 +7,9 @@ use super::{ChainError, Chains, expiry, upkeep};
 use crate::{
     Replica,
     api::{Backend as _, WriteError},
-    fork::source::ForkTarget,
     load::{LoadError, complete_fork, load_dump},
     message::{self, Request, Response},
+    upstream::ForkTarget,
 };
 use futures::future::join_all;
 use praline_chain::{
@@ -175,21 +175,10 @@ impl Chains {
         Ok(())
     }
 
-    /// Returns the names of the networks for which this member has a URL.
-    pub(crate) fn own_networks(main: &crate::shared::Shared) -> Vec<String> {
-        main.policy
-            .in_force()
-            .chains
-            .networks
-            .keys()
-            .cloned()
-            .collect()
-    }
-
     /// Checks that some member has a URL of a new chain's network.
     async fn check_network(&self, recipe: &Recipe) -> Result<(), ChainError> {
         let inner = &self.main.0;
-        let mut known = BTreeSet::from_iter(Self::own_networks(&inner.shared));
+        let mut known = BTreeSet::from_iter(inner.shared.policy.own_networks());
         let Some(name) = recipe
             .network
             .as_ref()

@@ -32,9 +32,8 @@ use crate::{
     Replica, StartError,
     api::{Backend as _, ReadError, WriteError},
     branch::{BranchError, BranchPoint},
-    fork::source::Upstream,
+    snapshot::WireStored,
     start::{COPY_PAUSE, Prepared},
-    transfer::snapshot::WireStored,
 };
 use alloy::primitives::Bytes;
 use praline_chain::{
@@ -42,7 +41,6 @@ use praline_chain::{
     archive::ArchiveSnapshot,
     catalogue::{CatalogueChange, Listing, NAME_BYTES_MAX},
     command::Extension,
-    pruning::KeepHistory,
 };
 use praline_types::failpoint::ChainFailpoint;
 use set::{Need, NotWoken};
@@ -52,6 +50,7 @@ use std::{
     time::Duration,
 };
 
+pub use crate::config::ChainSettings;
 pub use create::NewChain;
 pub use ledger::ChainCost;
 pub use named::{ChainHost, HeldChain, NamedChain};
@@ -76,36 +75,6 @@ pub struct ChainTotals {
     pub memory_bytes_max: u64,
     /// The budget of disk space.
     pub disk_bytes_max: u64,
-}
-
-/// The settings for named chains. The networks and the idle time are the member's; the log overrides the others.
-#[derive(Clone, Debug)]
-pub struct ChainSettings {
-    /// The networks that chains may fork, by name.
-    pub networks: BTreeMap<String, Arc<dyn Upstream>>,
-    /// The chains of the config, which neither sleep nor end. Each may keep another history than the main chain.
-    pub configured: BTreeMap<String, Option<KeepHistory>>,
-    /// The number of chains in the cluster.
-    pub count_max: usize,
-    /// The stored size from which a chain that is not configured refuses writes.
-    pub bytes_max: u64,
-    /// The time without use after which a chain sleeps, milliseconds.
-    pub idle_ms: u64,
-    /// The time without use after which a chain is deleted, unless it has its own; 0: never.
-    pub ttl_ms: u64,
-}
-
-impl Default for ChainSettings {
-    fn default() -> Self {
-        Self {
-            networks: BTreeMap::new(),
-            configured: BTreeMap::new(),
-            count_max: 1_024,
-            bytes_max: 1 << 30,
-            idle_ms: 600_000,
-            ttl_ms: 7 * 86_400_000,
-        }
-    }
 }
 
 /// The error of a request about named chains.

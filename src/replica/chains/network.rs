@@ -1,7 +1,7 @@
 //! Shows a named chain its upstream network by the operator's name. Its clients neither see nor change the URL.
 
 use super::ledger::Ledger;
-use crate::fork::source::{ForkTarget, Upstream, UpstreamError};
+use crate::upstream::{ForkTarget, Upstream, UpstreamError};
 use futures::future::{BoxFuture, FutureExt as _, TryFutureExt as _, ready};
 use praline_chain::{
     ForkBase, ForkPoint,

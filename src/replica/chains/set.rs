@@ -15,8 +15,7 @@ use super::{
 use crate::{
     Applier, EventSink, Prepared, Replica, StartError,
     api::ChainEvent,
-    branch::BranchEnvironment,
-    environment::Environment,
+    environment::{BranchEnvironment, Environment},
     shared::Shared,
     start::{Beside, Inner, load_or_begin},
 };

@@ -10,7 +10,7 @@ use crate::{
     api::{Backend, ChainEvent, ClusterStatus, ReadError, WriteError},
     branch::{BranchError, BranchPoint},
     certificate::Certificate,
-    fork::source::{ForkTarget, Upstream, UpstreamError},
+    upstream::{ForkTarget, Upstream, UpstreamError},
 };
 use alloy::primitives::B256;
 use futures::future::{BoxFuture, Either, FutureExt, pending, select};

@@ -5,7 +5,7 @@
 //! A new member may connect at once. A removed one keeps its connections for [`REMOVAL_GRACE`], so that it receives the
 //! response to its request.
 
-use crate::{ReplicaConfig, environment::Environment};
+use crate::{config::ReplicaConfig, environment::Environment};
 use openraft::AsyncRuntime;
 use praline_consensus::{Consensus, Membership};
 use praline_types::{Member, MemberId};

@@ -1,7 +1,7 @@
 //! Computes the settings that are in force at a member.
 
 use super::Sources;
-use crate::chains::ChainSettings;
+use crate::config::ChainSettings;
 use praline_chain::{
     Chain,
     command::{Cheat, SettingsChange},
@@ -27,9 +27,9 @@ pub(crate) struct InForce {
     pub(crate) may_delete: bool,
     pub(super) after_reset: Vec<Cheat>,
     /// The chain spec of a config with all these settings.
-    pub(super) asked: ChainSpec,
+    pub(crate) asked: ChainSpec,
     /// This member's declaration, while the log lacks it.
-    pub(super) undeclared: Option<Declaration>,
+    pub(crate) undeclared: Option<Declaration>,
     /// What chains adopt; `None` while the members may disagree.
     adopted: Option<Arc<Adopted>>,
     is_logged: bool,
@@ -96,7 +96,7 @@ impl InForce {
     }
 
     /// Returns the entry that brings a chain in line with the settings, if it needs one.
-    pub(super) fn adoption(&self, chain: &Chain, is_named: bool) -> Option<PolicyChange> {
+    pub(crate) fn adoption(&self, chain: &Chain, is_named: bool) -> Option<PolicyChange> {
         let (settings, last) = (self.adopted.as_ref()?, chain.adopted());
         let replaces = last.map(|last| last.digest);
         if replaces == Some(settings.digest) {

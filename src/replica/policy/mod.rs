@@ -4,9 +4,8 @@
 //! member that leads at once after a restart, or beside an older version, follows its config.
 
 mod in_force;
-mod share;
 
-use crate::chains::ChainSettings;
+use crate::config::ChainSettings;
 pub(crate) use in_force::InForce;
 use parking_lot::Mutex;
 use praline_chain::{
@@ -26,9 +25,9 @@ pub(crate) struct Sources {
     first: Arc<ChainSpec>,
     logged: Arc<Policy>,
     has_random_mnemonic: bool,
-    own: Option<Declaration>,
+    pub(crate) own: Option<Declaration>,
     /// The keys of a node without peers, which stay out of its log.
-    private_keys: Option<Keys>,
+    pub(crate) private_keys: Option<Keys>,
     /// Settings that the embedder of a replica has set directly. They apply while this member leads.
     pub(crate) after_reset: Option<Vec<Cheat>>,
     pub(crate) keep: Option<KeepHistory>,
@@ -109,6 +108,11 @@ impl ChainPolicy {
     pub(crate) fn is_on_demand(&self) -> bool {
         self.chain_name()
             .is_some_and(|name| !self.in_force().chains.configured.contains_key(name))
+    }
+
+    /// Returns the names of the networks for which this member has a URL.
+    pub(crate) fn own_networks(&self) -> Vec<String> {
+        self.in_force().chains.networks.keys().cloned().collect()
     }
 
     pub(crate) fn kept_history(&self) -> KeepHistory {

@@ -2,7 +2,7 @@
 //! runs of the EVM. On the main chain these steps change nothing.
 
 use super::{Producer, Submission, mine::MiningPlan};
-use crate::{branch::BranchEnvironment, environment::Environment};
+use crate::environment::{BranchEnvironment, Environment};
 use alloy::consensus::Transaction as _;
 use futures::future::{BoxFuture, FutureExt as _, OptionFuture, select};
 use praline_chain::{

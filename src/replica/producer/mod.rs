@@ -84,7 +84,7 @@ pub(super) fn start(
     log: Arc<dyn ReplicatedLog>,
     environment: &Arc<dyn Environment>,
     shared: Arc<Shared>,
-    config: &crate::ReplicaConfig,
+    config: &crate::config::ReplicaConfig,
     pace: Option<Arc<Pace>>,
 ) -> (Submissions, MissingLists) {
     let (submissions, queue) = Submissions::new();

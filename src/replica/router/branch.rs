@@ -4,10 +4,8 @@
 use super::Router;
 use crate::{
     api::WriteError,
-    fork::{
-        fetcher::is_progress,
-        source::{ForkTarget, UpstreamError},
-    },
+    fetcher::is_progress,
+    upstream::{ForkTarget, UpstreamError},
 };
 use futures::future::{BoxFuture, FutureExt as _};
 use praline_chain::{

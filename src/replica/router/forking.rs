@@ -3,7 +3,7 @@
 use super::{Attempts, Router, nothing_done};
 use crate::{
     api::WriteError,
-    fork::source::{ForkTarget, UpstreamError},
+    upstream::{ForkTarget, UpstreamError},
 };
 use futures::channel::oneshot;
 use praline_chain::{

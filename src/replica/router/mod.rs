@@ -7,7 +7,7 @@ mod chaos;
 mod forking;
 mod observer;
 mod peers;
-pub(crate) mod pending_requests;
+
 mod pool_facts;
 pub(crate) mod prepare;
 
@@ -15,7 +15,7 @@ use crate::{
     api::{ReadError, Unavailable, Unfinished, WriteError},
     certificate::collect::Certifier,
     environment::Environment,
-    fork::fetcher::{self, Fetcher},
+    fetcher::{self, Fetcher},
     log::{ReplicatedLog, versions},
     members::Members,
     message::{self, Request, Response, Submitted},

@@ -2,7 +2,6 @@
 
 use super::Router;
 use crate::{
-    chains::Chains,
     message::{self, Request, Response, Submitted, UpstreamQuery},
     read_index::by_lease,
 };
@@ -145,7 +144,7 @@ impl Router {
                 Some(listener) => listener.respond(message).await,
                 None => Bytes::new(),
             }),
-            Ok((Request::Networks, _)) => Response::Networks(Chains::own_networks(&self.shared)),
+            Ok((Request::Networks, _)) => Response::Networks(self.shared.policy.own_networks()),
             Ok((Request::Chain(number, inner), _)) => return self.serve_chain(number, inner).await,
             Ok((Request::ChaosUrls { index, limit_ms }, _)) => {
                 self.wait_for(&self.shared.applied, index, limit_ms).await;

@@ -4,7 +4,7 @@ use super::*;
 use crate::{
     Replica,
     branch::{BranchMemory, BranchPoint},
-    fork::source::{ForkTarget, Upstream, UpstreamError},
+    upstream::{ForkTarget, Upstream, UpstreamError},
 };
 use alloy::{consensus::Header, eips::BlockId};
 use futures::future::{BoxFuture, FutureExt as _, join_all, ready};

@@ -1,7 +1,7 @@
 //! Tests a fork from a transaction, whose second write fails.
 
 use super::*;
-use crate::fork::source::{ForkTarget, Upstream, UpstreamError};
+use crate::upstream::{ForkTarget, Upstream, UpstreamError};
 use alloy::consensus::Header;
 use futures::future::{BoxFuture, FutureExt as _, ready};
 use praline_chain::{

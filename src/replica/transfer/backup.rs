@@ -17,8 +17,8 @@
 //! encrypted (`chain::keyring`). A truncated or changed backup is detected before it is used. Files and sockets do not
 //! belong here.
 
-use super::snapshot::{StartError, WireStored, load};
 use crate::chains::cluster_id_of;
+use crate::snapshot::{StartError, WireStored, load};
 use alloy::primitives::{B256, Keccak256};
 use praline_chain::{
     Chain, CheckpointError, CheckpointSummary,

@@ -157,7 +157,7 @@ async fn a_url_in_the_wrong_place_is_printed_without_its_key() {
         &["--chains", &key],
         &[&key],
     ] {
-        let ended = run(dir.path(), words).await;
+        let ended = crate::harness::run(dir.path(), words).await;
         let printed = ended.stdout + &ended.stderr;
         assert!(
             !printed.is_empty() && !printed.contains(CANARY),

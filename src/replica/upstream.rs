@@ -1,5 +1,6 @@
 //! Defines the interface to the upstream network from which a chain forks.
 
+mod base;
 mod portion;
 
 use alloy::primitives::B256;
@@ -11,7 +12,7 @@ use praline_chain::{
 use serde::{Deserialize, Serialize};
 use std::{fmt, time::Duration};
 
-pub use super::base::with_first_facts;
+pub use base::with_first_facts;
 pub use portion::Portion;
 
 /// The error of a request to the upstream network. It names the host, and never a key in the URL.

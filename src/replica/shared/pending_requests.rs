@@ -14,7 +14,7 @@ pub(crate) struct PendingRequests(Mutex<HashMap<RequestId, oneshot::Sender<Outco
 
 impl PendingRequests {
     /// Registers a request and returns the receiver of its outcome.
-    pub(super) fn register(&self, request: RequestId) -> oneshot::Receiver<Outcome> {
+    pub(crate) fn register(&self, request: RequestId) -> oneshot::Receiver<Outcome> {
         let (sender, receiver) = oneshot::channel();
         self.0.lock().insert(request, sender);
         receiver
@@ -29,7 +29,7 @@ impl PendingRequests {
     }
 
     /// Removes a request whose client has disconnected.
-    pub(super) fn remove(&self, request: &RequestId) {
+    pub(crate) fn remove(&self, request: &RequestId) {
         self.0.lock().remove(request);
     }
 

@@ -1,6 +1,6 @@
 //! Reads the facts with which a fork begins.
 
-use super::source::UpstreamError;
+use super::UpstreamError;
 use praline_chain::{
     Chain, ForkBase, ForkPoint,
     facts::{FactKey, Facts},

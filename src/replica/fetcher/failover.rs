@@ -6,8 +6,8 @@
 
 use super::{Fetcher, MEMBER_LIMIT};
 use crate::{
-    fork::source::UpstreamError,
     message::{self, UpstreamQuery, UpstreamResponse},
+    upstream::UpstreamError,
 };
 use futures::{
     FutureExt as _, StreamExt as _,

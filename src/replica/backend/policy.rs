@@ -120,7 +120,7 @@ impl Replica {
     }
 
     /// Changes the member's own part of the settings. Only the main chain does that, for all chains.
-    pub(crate) fn change_policy(&self, change: impl FnOnce(&mut super::Sources)) {
+    pub(crate) fn change_policy(&self, change: impl FnOnce(&mut crate::policy::Sources)) {
         if self.0.shared.chains.is_some() {
             self.0.shared.policy.change(change);
         }

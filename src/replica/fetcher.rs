@@ -8,13 +8,13 @@ mod fetches;
 mod pooled;
 mod responses;
 
-use super::source::{ForkTarget, Upstream, UpstreamError, with_first_facts};
 use crate::{
     api::WriteError,
     environment::Environment,
     log::ReplicatedLog,
     message::{self, UpstreamQuery, UpstreamResponse},
     shared::Shared,
+    upstream::{ForkTarget, Upstream, UpstreamError, with_first_facts},
 };
 use alloy::primitives::{Address, keccak256};
 use futures::future::{join, join_all};
