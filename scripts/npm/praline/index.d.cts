@@ -350,6 +350,14 @@ export interface ChainSummary {
   /** Whether it is in the option `chains`. */
   readonly configured: boolean;
   readonly asleep: boolean;
+  /** Its estimated memory. Nodes before 0.5.0 lack this field and the following. */
+  readonly memoryBytes?: number;
+  /** The node counts these three from its start. */
+  readonly requests?: number;
+  readonly gasUsed?: number;
+  readonly upstreamCalls?: number;
+  /** The name of the token that has created it. */
+  readonly creator?: string | null;
 }
 
 export interface RefreshOptions {

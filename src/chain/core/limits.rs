@@ -20,8 +20,8 @@ macro_rules! node_limits {
             /// Calls, simulations and proofs: Blocks in `eth_simulateV1`, including those that fill gaps. As in geth,
             /// the error is -38026.
             simulated_blocks: usize, simulated_blocks_max: NonZeroU32 = $crate::limits::defaults::SIMULATED_BLOCKS_MAX, [1, 1, 1];
-            /// Calls, simulations and proofs: Executions for `eth_createAccessList`. If the list still changes, the
-            /// last one is returned.
+            /// Calls, simulations and proofs: Executions for `eth_createAccessList`. If the access list is still
+            /// changing after that many runs, Praline returns the last list.
             access_list_runs: usize, access_list_runs_max: NonZeroU32 = 16, [1, 1, 1];
             /// Calls, simulations and proofs: EVM memory of a call or a simulation.
             call_memory_bytes: usize, call_memory_bytes_max: NonZeroU32 = 64 << 20, [1, 1, 1];
@@ -31,8 +31,8 @@ macro_rules! node_limits {
             /// Transactions and the pool: State changes in a call or a transaction. Each takes about 100 bytes until
             /// the execution ends.
             changes: usize, changes_max: NonZeroU32 = 2 << 20, [1, 1, 1];
-            /// Transactions and the pool: Size of a transaction's logs. A block that has more takes no further
-            /// transaction.
+            /// Transactions and the pool: Size of a transaction's logs. Once a block's logs exceed this size, Praline
+            /// adds no further transactions to the block.
             log_bytes: usize, log_bytes_max: NonZeroU32 = 64 << 20, [1, 1, 1];
             /// Transactions and the pool: Gas for one call of MODEXP, BLAKE2F, a pairing or an MSM in a transaction. The
             /// [time of a block](#time-of-a-block) may allow less.

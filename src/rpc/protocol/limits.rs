@@ -33,8 +33,8 @@ macro_rules! table {
             /// Requests and responses: Memory for the parsed parameters of a call. An object counts 512 bytes, a list
             /// 320, and each further value 80.
             parameter_bytes: usize, parameter_bytes_max: NonZeroU32 = 256 << 20, [1, 1, 1];
-            /// Requests and responses: Memory for the lists in a call's parameters, and for all large lists of calls in
-            /// progress.
+            /// Requests and responses: Memory for the lists in one call's parameters. The large lists of all running
+            /// calls also share this budget.
             list_bytes: usize, list_bytes_max: NonZeroU32 = 64 << 20, [1, 2, 2];
             /// Calls, simulations and proofs: Storage slots in the state overrides of a call.
             overridden_slots: usize, overridden_slots_max: NonZeroU32 = 200_000, [1, 1, 1];
@@ -56,7 +56,7 @@ macro_rules! table {
             typed_data_type_bytes: usize, typed_data_type_bytes_max: NonZeroU32 = 256 << 10, [1, 1, 1];
             /// Signing: Size of the hashed type definitions of typed data (EIP-712), counted once for each object.
             typed_data_hashed_bytes: usize, typed_data_hashed_bytes_max: NonZeroU32 = 16 << 20, [1, 1, 1];
-            /// Traces and debugging: Storage slots in a page of `debug_storageRangeAt`. `nextKey` leads to the rest.
+            /// Traces and debugging: Storage slots in a page of `debug_storageRangeAt`. Use `nextKey` to request the next page.
             storage_page_slots: u64, storage_page_slots_max: NonZeroU32 = 100_000, [1, 1, 1];
             /// Logs, filters and subscriptions: Addresses in `eth_getLogs` or a log filter, or alternatives of one
             /// topic.
@@ -69,12 +69,12 @@ macro_rules! table {
             block_transactions: usize, block_transactions_max: NonZeroU32 = 50_000, [1, 1, 1];
             /// Traces and debugging: Blocks in `trace_filter`, or blocks with transactions in a search of Otterscan.
             trace_filter_blocks: u64, trace_filter_blocks_max: NonZeroU32 = 10_000, [1, 1, 1];
-            /// Calls, simulations and proofs: Blocks in `eth_feeHistory`. As in geth, a longer range is cut, and
-            /// `oldestBlock` shows it.
+            /// Calls, simulations and proofs: Blocks in `eth_feeHistory`. As in geth, a longer range is shortened, and
+            /// `oldestBlock` shows where the result begins.
             fee_history_blocks: u64, fee_history_blocks_max: NonZeroU32 = 1_024, [1, 1, 1];
             /// Calls, simulations and proofs: Reward percentiles in `eth_feeHistory`.
             percentiles: usize, percentiles_max: NonZeroU32 = 1_010, [1, 10, 10];
-            /// Forks: Memory for the parameters of a search on a fork, other than one of logs.
+            /// Forks: Memory for the parameters of a search on a fork, except for log searches.
             fork_search_bytes: usize, fork_search_bytes_max: NonZeroU32 = 16 << 20, [1, 16, 16];
             /// Forks: Upstream requests for one `eth_getLogs`.
             fork_log_requests: usize, fork_log_requests_max: NonZeroU32 = 10_000, [1, 1, 20];
@@ -86,16 +86,16 @@ macro_rules! table {
             dump_blocks: usize, dump_blocks_max: NonZeroU32 = 20_000, [0, 1, 1];
             /// Mining and cheats: Snapshots of `evm_snapshot` that no revert has removed.
             snapshots: usize, snapshots_max: NonZeroU32 = 65_536, [1, 4, 4];
-            /// Mining and cheats: Blocks of one `anvil_mine` that are built one by one, up to the default. More become
-            /// a range of empty blocks.
+            /// Mining and cheats: Largest count for which `anvil_mine` builds each block. A larger count creates a
+            /// range of empty blocks. You can only lower this limit.
             real_blocks: u64, real_blocks_max: NonZeroU32 = 1 << 20, [1, 1, 1];
-            /// Calls, simulations and proofs: Timeout of `eth_call`, of a search, and of all traces of a request. No
-            /// call of a batch begins later.
+            /// Calls, simulations and proofs: Timeout of `eth_call`, of a search, and of all traces of a request. After
+            /// this time, a batch starts no further calls.
             run: Duration, run_seconds: NonZeroU32 = 120, [1, 1, 1];
             /// Traces and debugging: Timeout of a transaction's trace, unless the request has a `timeout`.
             trace_transaction: Duration, trace_transaction_seconds: NonZeroU32 = 5, [1, 1, 1];
             /// Transactions and the pool: Longest timeout that a client may ask of `eth_sendRawTransactionSync` or
-            /// `eth_sendTransactionSync`; without one they wait 20 seconds.
+            /// `eth_sendTransactionSync`. If the client passes no timeout, these methods wait 20 seconds.
             sync: Duration, sync_seconds: NonZeroU32 = 60, [1, 1, 1];
             /// Traces and debugging: Size of an artifact, a source or a build file of `--artifacts`.
             artifact_bytes: usize, artifact_bytes_max: NonZeroU32 = praline_solidity::FILE_BYTES_MAX, [1, 1, 1];
@@ -106,37 +106,40 @@ macro_rules! table {
             /// Branches and chaos URLs: Branches of a node.
             branches: usize, branches_max: u32 = 4_096, [1, 1, 1];
             /// Branches and chaos URLs: Estimated size of the blocks, state, pools, snapshots and pushed values that
-            /// all branches have added. Beyond it, writes fail in the largest branch; smaller ones may add a quarter.
+            /// all branches have added. At the limit, writes fail in the largest branch. Smaller branches may together
+            /// exceed the limit by a quarter.
             branch_bytes: usize, branch_bytes_max: u64 = 1 << 30, [1, 1, 1];
-            /// Branches and chaos URLs: Time after which an unused branch or chaos URL is deleted, unless it has its own
-            /// `ttl`; 0: never.
+            /// Branches and chaos URLs: Time after which an unused branch or chaos URL is deleted, unless it has its
+            /// own `ttl`. Set 0 to turn this expiry off.
             branch_idle: Duration, branch_idle_seconds: u64 = 3_600, [1, 1, 1];
             /// Logs, filters and subscriptions: Installed filters of a node.
             filters: usize, filters_max: u32 = 10_000, [1, 2, 4];
-            /// Logs, filters and subscriptions: Changes that `eth_getFilterChanges` has not fetched. A filter with more
-            /// is removed.
+            /// Logs, filters and subscriptions: Changes that `eth_getFilterChanges` has not fetched. Praline removes a
+            /// filter that exceeds this limit.
             filter_changes: usize, filter_changes_max: NonZeroU32 = 100_000, [1, 1, 1];
-            /// Logs, filters and subscriptions: Time after which an unused filter is removed. With the default of 30 days,
-            /// five minutes are enough while three quarters of `filters_max` or `criteria_bytes_max` are in use.
+            /// Logs, filters and subscriptions: Time after which an unused filter is removed. If you keep the default
+            /// of 30 days, the time drops to five minutes while three quarters of `filters_max` or `criteria_bytes_max`
+            /// are in use.
             filter_idle: Duration, filter_idle_seconds: NonZeroU64 = $crate::protocol::limits::FILTER_IDLE_SECONDS, [1, 1, 1];
-            /// Logs, filters and subscriptions: Memory for the blocks that filters or subscribers have not read. Those
-            /// with the oldest unread block of the node end.
+            /// Logs, filters and subscriptions: Memory for the blocks that filters or subscribers have not read. Beyond
+            /// this limit, Praline removes the filters and subscriptions that are furthest behind.
             filter_bytes: usize, filter_bytes_max: NonZeroU32 = 128 << 20, [1, 1, 1];
             /// Logs, filters and subscriptions: Memory for the addresses and topics of all filters and subscriptions.
             criteria_bytes: usize, criteria_bytes_max: NonZeroU32 = 32 << 20, [1, 2, 4];
             /// Logs, filters and subscriptions: Subscriptions of a connection.
             subscriptions_per_connection: usize, subscriptions_per_connection_max: u32 = 1_024, [1, 1, 1];
-            /// Connections and concurrency: Open TCP connections, of which other machines may have half, and as many
-            /// IPC connections. A new one replaces the longest idle one, or is queued.
+            /// Connections and concurrency: Open TCP connections. Other machines may use half of them, and IPC has a
+            /// separate limit of the same size. At the limit, a new connection replaces the connection that has been
+            /// idle longest, or waits.
             connections: usize, connections_max: NonZeroU32 = 4_096, [1, 1, 1];
             /// Connections and concurrency: Concurrent calls of a WebSocket or IPC connection. The rest are queued.
             calls_per_connection: usize, calls_per_connection_max: NonZeroU32 = 256, [1, 1, 1];
-            /// Connections and concurrency: Concurrent calls beyond the first one of each connection and batch. The
-            /// rest are queued.
+            /// Connections and concurrency: Concurrent calls, not counting the first call of each connection and of
+            /// each batch. Further calls wait.
             extra_calls: usize, extra_calls_max: NonZeroU32 = 4_096, [1, 1, 4];
-            /// Connections and concurrency: Concurrent EVM executions and searches; by default one for each core, if
-            /// that is more. The rest are queued. A connection gets half of them, and one is reserved for local
-            /// programs.
+            /// Connections and concurrency: Concurrent EVM executions and searches. On a machine with more cores, the
+            /// default is the number of cores. Further calls wait. One connection may use half of the slots, and one
+            /// slot is reserved for local programs.
             evm_runs: usize, evm_runs_max: NonZeroU32 = $crate::protocol::limits::default_evm_runs(), [1, 1, 1];
             /// Connections and concurrency: Concurrent transactions that need a gas estimate or have blobs. The rest
             /// are queued.
@@ -145,8 +148,8 @@ macro_rules! table {
             fork_requests: usize, fork_requests_max: NonZeroU32 = 4, [0, 1, 1];
             /// Connections and concurrency: Concurrent backups.
             backups: usize, backups_max: NonZeroU32 = 2, [1, 1, 1];
-            /// Requests and responses: Memory for all large requests in progress. The rest are queued over HTTP, and
-            /// close a WebSocket.
+            /// Requests and responses: Memory for all large requests in progress. Beyond this limit, an HTTP request
+            /// waits in a queue, and a WebSocket is closed.
             incoming_bytes: usize, incoming_bytes_max: NonZeroU32 = 128 << 20, [1, 2, 2];
             /// Requests and responses: Memory for all large responses that clients have not read yet.
             answer_bytes: usize, answer_bytes_max: NonZeroU32 = 192 << 20, [1, 1, 1];

@@ -93,11 +93,11 @@ fn role(access: Access) -> &'static str {
     match access {
         Access::Read => "role `read`",
         Access::Send => "role `send`",
-        Access::Sign => "role `cheat`, also with `--no-cheats`",
+        Access::Sign => "role `cheat` (works even with `--no-cheats`)",
         Access::Cheat => "role `cheat`",
         Access::Admin => "role `admin`",
-        Access::Names => "role `admin`, or any token",
-        Access::Tokens => "role `admin`, but not by `--allow-remote-admin`",
+        Access::Names => "role `admin`, or a token of any role",
+        Access::Tokens => "role `admin` (`--allow-remote-admin` is not enough)",
         Access::Secret => "only on the node's machine, without a token",
     }
 }

@@ -172,18 +172,22 @@ async fn table(columns: &[Column]) -> String {
         ),
         ("send signed transactions", Access::Send, true),
         (
-            "send transactions and sign with accounts that are open (all dev accounts)",
+            "send transactions and sign with unlocked accounts (all dev accounts)",
             Access::Sign,
             true,
         ),
         (
-            "change the chain at will: `anvil_`, `evm_`, `hardhat_` methods and their like",
+            "use cheats, such as the `anvil_`, `evm_` and `hardhat_` methods",
             Access::Cheat,
             true,
         ),
-        ("the same, `--no-cheats`", Access::Cheat, false),
         (
-            "change members or the leader, import blocks or private keys, order faults (`--allow-faults`)",
+            "use cheats on a node with `--no-cheats`",
+            Access::Cheat,
+            false,
+        ),
+        (
+            "change members or the leader, import blocks or private keys, inject faults (with `--allow-faults`)",
             Access::Admin,
             true,
         ),
