@@ -17,7 +17,7 @@ source scripts/wasm_tools.sh
 mode=run
 case "${1:-}" in
 -h | --help)
-    sed -n '2,/^set/{/^#/s/^# \{0,1\}//p}' scripts/browser.sh
+    sed -n '2,/^set/s/^# \{0,1\}//p' scripts/browser.sh
     exit
     ;;
 --build-only | --build-tab | --test | --bench | --pictures)

@@ -11,10 +11,9 @@ cd "$(dirname "$0")/../tests/fuzz"
 cp ../../Cargo.lock .
 seconds=${1:-600}
 shift || true
-targets=("$@")
-[[ ${#targets[@]} -gt 0 ]] || mapfile -t targets < <(ls corpus)
+[[ $# -gt 0 ]] || set -- corpus/*
 # Without unsafe code here no sanitizer is needed, so a stable compiler is enough.
-for target in "${targets[@]}"; do
+for target in "${@#corpus/}"; do
     echo "=== $target"
     mkdir -p "target/found/$target"
     RUSTC_BOOTSTRAP=1 cargo fuzz run --fuzz-dir . --sanitizer none "$target" "target/found/$target" "corpus/$target" -- \

@@ -21,6 +21,8 @@ if [[ -d $kept/$key ]]; then
     copy "$kept/$key" node_modules
 else
     npm ci --ignore-scripts --no-audit --no-fund --loglevel=error
+    # npm 10 deletes a command from .bin if a package for another system has one of the same name, as Foundry's do.
+    npm rebuild --ignore-scripts --loglevel=error >/dev/null
     copy node_modules "$kept/$key.$$"
     mv "$kept/$key.$$" "$kept/$key"
 fi

@@ -32,7 +32,7 @@ private_wasm_tools() {
     ln -sfn "$(rustc --print sysroot)/lib/rustlib/$host/bin/rust-lld" "$root/lib/rustlib/$host/bin/rust-lld"
     cat >"$wasm_tools/rustc" <<SCRIPT
 #!/bin/sh
-export LD_LIBRARY_PATH=$root/lib/x86_64-linux-gnu\${LD_LIBRARY_PATH:+:\$LD_LIBRARY_PATH}
+export LD_LIBRARY_PATH=$root/lib/$(uname -m)-linux-gnu\${LD_LIBRARY_PATH:+:\$LD_LIBRARY_PATH}
 exec $root/bin/rustc "\$@"
 SCRIPT
     chmod +x "$wasm_tools/rustc"

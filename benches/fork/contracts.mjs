@@ -26,7 +26,7 @@ const directory = resolve(process.argv[2]);
 const load = createRequire(join(root, 'tests/clients/'));
 const { ContractFactory, JsonRpcProvider, ZeroAddress, toBeHex } = load('ethers');
 const hardhat = join(root, 'tests/projects/hardhat2');
-const forge = join(root, 'tests/projects/node_modules/@foundry-rs/forge-linux-amd64/bin/forge');
+const forge = foundry('forge');
 const installed = (/** @type {string} */ path) => readFileSync(join(directory, 'node_modules', path), 'utf8');
 
 /** @typedef {{name: string, method: string, request: {from: string, to: string, data: string}}} Scene */

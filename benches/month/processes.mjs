@@ -88,8 +88,7 @@ export class Server {
   }
 
   memoryBytes() {
-    const status = readFileSync(`/proc/${this.#program?.child.pid}/status`, 'utf8');
-    return Number(/^VmRSS:\s*(\d+) kB/m.exec(status)?.[1]) * 1024;
+    return Number(this.#program?.residentKib()) * 1024;
   }
 }
 

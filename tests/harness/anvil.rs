@@ -17,9 +17,9 @@ impl Anvil {
     /// installed, marks the test as skipped and returns `None`.
     pub(crate) async fn start(dir: &Path, flags: &[&str]) -> Option<Self> {
         let modules = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/clients/node_modules");
-        let binary = modules.join("@foundry-rs/anvil-linux-amd64/bin/anvil");
+        let binary = modules.join(".bin/anvil");
         if !binary.exists() {
-            skip("no anvil; `npm ci --prefix tests/clients` installs it");
+            skip("no anvil; `scripts/test.sh clients-install` installs it");
             return None;
         }
         let port = free_ports(1).to_string();

@@ -19,6 +19,6 @@ pub(crate) fn preloaded(source: &str, dir: &Path) -> Option<PathBuf> {
     if cfg!(target_os = "linux") && built.is_ok_and(|status| status.success()) {
         return Some(library);
     }
-    super::skip("no C compiler for a preloaded library");
+    super::skip("a preloaded library needs Linux and a C compiler");
     None
 }

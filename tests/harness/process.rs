@@ -185,8 +185,13 @@ impl Program {
         );
     }
 
-    /// Returns the peak memory of the process, bytes (Linux).
+    /// Returns the peak memory of the process, bytes. Only Linux reports it; elsewhere this marks the test as skipped
+    /// and returns 0.
     pub(crate) fn peak_memory(&self) -> u64 {
+        if !cfg!(target_os = "linux") {
+            super::skip("only Linux reports the peak memory of a process");
+            return 0;
+        }
         let pid = self.child.id().expect("it runs");
         let status = std::fs::read_to_string(format!("/proc/{pid}/status"));
         let status = status.expect("/proc is readable");

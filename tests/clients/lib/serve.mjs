@@ -1,7 +1,7 @@
 // Starts what the suites run against: anvil, or Praline as one node, as three in a process, as three processes, as a fork,
 // or as a branch.
 
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { createRequire } from 'node:module';
@@ -25,17 +25,15 @@ export function skipped(/** @type {string} */ name, /** @type {string} */ reason
   return reason;
 }
 
-/**
- * The program of an npm package of Foundry for this machine. Those for Linux on x86-64 come with `npm ci`; on another
- * machine they are installed by hand, once.
- */
+/** The program of an npm package of Foundry for this machine. */
 export function foundry(tool) {
+  const folder = tool === 'forge' ? 'tests/projects/' : 'tests/clients/';
   const machine = `${process.platform}-${{ x64: 'amd64' }[process.arch] ?? process.arch}`;
   const program = process.platform === 'win32' ? `${tool}.exe` : tool;
   try {
-    return createRequire(import.meta.url).resolve(`@foundry-rs/${tool}-${machine}/bin/${program}`);
+    return createRequire(join(root, folder)).resolve(`@foundry-rs/${tool}-${machine}/bin/${program}`);
   } catch {
-    throw new Error(`${tool} is missing: npm --prefix tests/clients install --no-save @foundry-rs/${tool}-${machine}@1.7.1`);
+    throw new Error(`${tool} for ${machine} is missing: scripts/test.sh clients-install projects-install`);
   }
 }
 
@@ -98,6 +96,11 @@ export class Program {
     } finally {
       this.waiting.delete(check);
     }
+  }
+
+  /** Returns the resident memory of the process in KiB. macOS has no /proc, so this asks `ps`. */
+  residentKib() {
+    return Number(execFileSync('ps', ['-o', 'rss=', '-p', `${this.child.pid}`], { encoding: 'utf8' }));
   }
 
   async stop() {

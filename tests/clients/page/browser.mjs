@@ -1,15 +1,7 @@
 /** A headless Chromium: `CHROMIUM`, or the system's. Whatever goes wrong on a page is collected in `problems`. */
 
-import { existsSync } from 'node:fs';
 import { chromium } from 'playwright-core';
-
-const PLACES = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome'];
-
-export function chromiumPath() {
-  const path = process.env.CHROMIUM ?? PLACES.find(existsSync);
-  if (!path) throw new Error('there is no Chromium: apt-get install chromium, or name one with CHROMIUM');
-  return path;
-}
+import { chromiumPath } from '../lib/chromium.mjs';
 
 export const openBrowser = (...args) => chromium.launch({ executablePath: chromiumPath(), args: ['--no-sandbox', ...args] });
 

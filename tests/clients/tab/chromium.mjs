@@ -4,7 +4,7 @@
  * Playwright makes all pages believe that they are visible. So this speaks the DevTools protocol itself.
  */
 
-import { chromiumPath } from '../page/browser.mjs';
+import { chromiumPath } from '../lib/chromium.mjs';
 import { Browser, Tab } from './browser.mjs';
 
 export class Chromium extends Browser {

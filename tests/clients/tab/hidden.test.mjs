@@ -5,7 +5,6 @@
  */
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
 import { TabCluster, info, leaderOf, push, rpc, termOf } from './cluster.mjs';
 
@@ -65,7 +64,7 @@ test('tabs without space end with a sentence, and go on when there is some', asy
 });
 
 test('a frozen tab holds up nobody, fills no queue, and catches up', async () => {
-  const memory = () => Number(/^VmRSS:\s+(\d+) kB/m.exec(readFileSync(`/proc/${cluster.server.child.pid}/status`, 'utf8'))[1]);
+  const memory = () => cluster.server.residentKib();
   const leader = await leaderOf(tabs[0]);
   const frozen = tabs[(leader + 1) % 3];
   await tabs[leader].show();

@@ -21,9 +21,9 @@ pub(super) fn client_tools() -> Option<PathBuf> {
     }
     assert!(
         env::var_os("CI").is_none_or(|value| value.is_empty()),
-        "cast is missing, and with `CI` set this test must run: `npm ci --prefix tests/clients`"
+        "cast is missing, and with `CI` set this test must run: `scripts/test.sh clients-install`"
     );
-    skip("needs cast: `npm ci --prefix tests/clients`");
+    skip("needs cast: `scripts/test.sh clients-install`");
     None
 }
 

@@ -10,11 +10,12 @@ import { startNode, temporary } from '../node.mjs';
 
 export const OWNER = '0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266';
 const projects = join(root, 'tests/projects');
-const forge = join(projects, 'node_modules/@foundry-rs/forge-linux-amd64/bin/forge');
+const machine = `${process.platform}-${process.arch === 'x64' ? 'amd64' : process.arch}`;
+const forge = join(projects, `node_modules/@foundry-rs/forge-${machine}/bin/forge`);
 export const run = (command, args, cwd, env = {}) => promisify(execFile)(command, args, { cwd, env: { ...process.env, ...env } });
 
 /** The options of a test that needs forge. */
-export const FORGE = { skip: !existsSync(forge) && 'npm has forge only for Linux on x64' };
+export const FORGE = { skip: !existsSync(forge) && `npm has no forge for ${machine}` };
 
 /** The compiler in the environment of Python's clients, and the options of a test that needs it. */
 export const vyper = join(dirname(process.env.PRALINE_PYTHON ?? '/usr/bin/python3'), 'vyper');
