@@ -6,11 +6,13 @@
 #
 # Arguments name some of the directories in tests/cluster/golden; `--last [N]` names the newest, or the N newest. Each
 # binary is kept in target/VERSION. A version whose commit is not in this clone is skipped.
-# PRALINE_SKIPS: see scripts/test.sh.
+# Each version is built with its own lock file, so that the tests notice when a library such as revm changes its behaviour.
+# PRALINE_PROFILE names another profile than `dev`, such as `dist`. PRALINE_SKIPS: see scripts/test.sh.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 mkdir -p "${CARGO_TARGET_DIR:-target}"
 target=$(cd "${CARGO_TARGET_DIR:-target}" && pwd)
+profile=${PRALINE_PROFILE:-dev}
 golden=tests/cluster/golden
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -19,26 +21,28 @@ skip() { echo "$1; \`git fetch --unshallow\` fetches the history" | tee -a "${PR
 
 # Builds the commit $1 to the path $2.
 build() {
-    local source="$work/$1" flags=(--workspace --bin praline)
+    local source="$work/$1" flags=(--locked --profile "$profile" --bin praline)
     mkdir -p "$source" "$(dirname "$2")"
     # With the commit's file times, the sources would look older than the build of another version.
     git archive "$1" | tar -xm -C "$source"
-    # With the present profiles and versions of libraries, the dependencies are those that the tests have compiled.
-    {
-        sed -e '/^\[profile\./,$d' "$source/Cargo.toml"
-        sed -n -e '/^\[patch\./,$p' "$source/Cargo.toml"
-        sed -e '/^\[profile\.dev\]/,/^\[profile\.release\]/!d' -e '/^\[profile\.release\]/d' Cargo.toml
-        echo '[profile.dev.package.praline-chain]'$'\n''opt-level = 1'
-    } >"$work/manifest"
-    cp "$work/manifest" "$source/Cargo.toml"
-    cp Cargo.lock "$source"
-    # An example activates the dev-dependencies, so the features are those of `cargo test --workspace`.
-    [[ ! -f $source/src/praline/examples/reorg.rs ]] || flags+=(--example reorg)
+    if [[ $profile == dev ]]; then
+        # With the present profile, only the libraries whose versions differ from those of the tests are compiled again.
+        {
+            sed -e '/^\[profile\./,$d' "$source/Cargo.toml"
+            sed -n -e '/^\[patch\./,$p' "$source/Cargo.toml"
+            sed -e '/^\[profile\.dev\]/,/^\[profile\.release\]/!d' -e '/^\[profile\.release\]/d' Cargo.toml
+            echo '[profile.dev.package.praline-chain]'$'\n''opt-level = 1'
+        } >"$work/manifest"
+        cp "$work/manifest" "$source/Cargo.toml"
+        # An example activates the dev-dependencies, so the features are those of `cargo test --workspace`.
+        flags+=(--workspace)
+        [[ ! -f $source/src/praline/examples/reorg.rs ]] || flags+=(--example reorg)
+    fi
     # The dependencies are shared through the build directory, while the binary goes elsewhere and leaves debug/praline alone.
     # A wrapper gives the workspace's own crates other hashes, so cargo never takes them for those of the present sources.
     CARGO_BUILD_BUILD_DIR="$target" CARGO_TARGET_DIR="$work/target" RUSTC_WORKSPACE_WRAPPER="$(command -v env)" \
         CARGO_INCREMENTAL=0 PRALINE_EMBED_TAB='' cargo build --manifest-path "$source/Cargo.toml" "${flags[@]}" >&2
-    cp "$work/target/debug/praline" "$2.$$"
+    cp "$work/target/${profile/#dev/debug}/praline" "$2.$$"
     mv "$2.$$" "$2"
 }
 
@@ -58,6 +62,7 @@ for version; do
     version=$(basename "$version")
     commit=$(cat "$golden/$version/commit")
     program="$target/$version/praline"
+    [[ $profile == dev ]] || program="$target/$version/$profile/praline"
     if [[ ! -x $program ]]; then
         if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
             skip "version $version: this clone lacks the commit $commit"
