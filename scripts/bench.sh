@@ -8,6 +8,10 @@
 #   scripts/bench.sh --branches [ROUNDS]                  a vitest suite with a clean chain for each test
 #   scripts/bench.sh --coverage [ROUNDS]                  a real Hardhat suite with coverage, beside solidity-coverage
 #   scripts/bench.sh --costs [SCENE…]                     the default command, idle nodes, many artifacts and chains; fails above its floors
+#   scripts/bench.sh --everyday [--quick] [--rounds N] [WORKLOAD…]
+#                                                         the CPU of cheats, traces, loads, snapshots and reads, beside anvil
+#   scripts/bench.sh --instructions [--quick] [WORKLOAD…] their instructions by valgrind, beside the last release or the program in
+#                                                         PRALINE_BASELINE; fails at 10 % more
 #   scripts/bench.sh --growth [--quick] [SCENE…]          the cost of requests at ten times the size; fails above its floors
 #   scripts/bench.sh --month [--days N] [--blocks N] [--no-anvil] [--short]
 #                                                         a team's chain for 30 days of 86,400 blocks; fails above its floors
@@ -27,6 +31,22 @@ program() {
     fi
 }
 
+if [[ "${1:-}" == --everyday ]]; then
+    shift
+    scripts/npm_install.sh tests/clients >&2
+    program
+    exec node benches/everyday/main.mjs "$@"
+fi
+if [[ "${1:-}" == --instructions ]]; then
+    shift
+    command -v valgrind >/dev/null || { echo "--instructions needs valgrind" >&2 && exit 2; }
+    baseline=${PRALINE_BASELINE:-$(PRALINE_PROFILE=dist scripts/old.sh --last)}
+    [[ -n $baseline ]] || exit 1
+    # Like the earlier release, this build has the default features.
+    [[ -n "${PRALINE:-}" ]] || cargo build --locked --profile dist --bin praline
+    export PRALINE="${PRALINE:-${CARGO_TARGET_DIR:-$PWD/target}/dist/praline}"
+    exec node benches/everyday/instructions.mjs "$baseline" "$@"
+fi
 if [[ "${1:-}" == --growth ]]; then
     shift
     program
@@ -40,13 +60,13 @@ fi
 if [[ "${1:-}" == --month ]]; then
     shift
     if [[ ! " $* " =~ \ --(short|no-anvil)\  && ! -d tests/clients/node_modules ]]; then
-        npm ci --prefix tests/clients --ignore-scripts --no-audit --no-fund >&2
+        scripts/npm_install.sh tests/clients >&2
     fi
     program
     exec node benches/month/main.mjs "$@"
 fi
 for project in tests/clients tests/projects/hardhat2; do
-  npm ci --prefix "$project" --ignore-scripts --no-audit --no-fund >&2
+  scripts/npm_install.sh "$project" >&2
 done
 if [[ "${1:-}" == --fork-contracts ]]; then
     program

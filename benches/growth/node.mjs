@@ -13,26 +13,50 @@ const folders = mkdtempSync(join(tmpdir(), 'praline-growth-'));
 process.once('exit', () => rmSync(folders, { recursive: true, force: true }));
 
 /**
- * Sends one call, and fails with its error. `fetch` would take more time than the node.
+ * Posts JSON, and returns the parsed response. `fetch` would take more time than the node.
  * @param {string} url
- * @param {string} method
- * @param {unknown[]} params
+ * @param {unknown} body
  * @returns {Promise<any>}
  */
-export function rpc(url, method, params = []) {
+export function post(url, body) {
   return new Promise((resolve, reject) => {
     const options = { method: 'POST', agent, headers: { 'content-type': 'application/json' } };
     const sent = request(url, options, (response) => {
       let text = '';
       response.setEncoding('utf8').on('data', (part) => (text += part));
-      response.on('error', reject).on('end', () => {
-        const { result, error } = JSON.parse(text);
-        if (error) reject(new Error(`${method}: ${error.message}`));
-        else resolve(result);
-      });
+      response.on('error', reject).on('end', () => resolve(JSON.parse(text)));
     });
-    sent.on('error', reject).end(JSON.stringify({ jsonrpc: '2.0', id: 1, method, params }));
+    sent.on('error', reject).end(JSON.stringify(body));
   });
+}
+
+/**
+ * Sends one call, and fails with its error.
+ * @param {string} url
+ * @param {string} method
+ * @param {unknown[]} params
+ */
+export async function rpc(url, method, params = []) {
+  const { result, error } = await post(url, { jsonrpc: '2.0', id: 1, method, params });
+  if (error) throw new Error(`${method}: ${error.message}`);
+  return result;
+}
+
+/**
+ * Returns a process's CPU time so far. Its own counter has steps of 10 ms, so this is the sum over its threads.
+ * @param {number | undefined} pid
+ * @param {Map<string, number>} threads The nanoseconds of each thread that earlier calls have seen.
+ */
+export function threadsCpuMs(pid, threads) {
+  const tasks = `/proc/${pid}/task`;
+  for (const thread of readdirSync(tasks)) {
+    try {
+      threads.set(thread, Number.parseInt(readFileSync(`${tasks}/${thread}/schedstat`, 'utf8')));
+    } catch {
+      // An idle thread has ended, and keeps its last time.
+    }
+  }
+  return [...threads.values()].reduce((sum, time) => sum + time, 0) / 1e6;
 }
 
 /** One node on disk. */
@@ -82,17 +106,9 @@ export class Node {
     return rpc(this.url, method, params);
   }
 
-  /** Returns the CPU time so far. The process's own counter has steps of 10 ms, so this is the sum over its threads. */
+  /** Returns the CPU time so far. */
   cpuMs() {
-    const tasks = `/proc/${this.#program?.child.pid}/task`;
-    for (const thread of readdirSync(tasks)) {
-      try {
-        this.#threads.set(thread, Number.parseInt(readFileSync(`${tasks}/${thread}/schedstat`, 'utf8')));
-      } catch {
-        // An idle thread has ended, and keeps its last time.
-      }
-    }
-    return [...this.#threads.values()].reduce((sum, time) => sum + time, 0) / 1e6;
+    return threadsCpuMs(this.#program?.child.pid, this.#threads);
   }
 
   /** Waits until the node has written its archive, which it does once a second. */

@@ -1,0 +1,98 @@
+// Measures the CPU time of everyday operations on anvil, on one node and with the default command, and prints a Markdown table.
+//
+//   PRALINE=PROGRAM node benches/everyday/main.mjs [--quick] [--rounds N] [WORKLOAD…]
+//
+// Each figure is the median of three rounds on new chains. It includes the writes that follow the work, and excludes what the
+// server uses when idle. `--quick` takes one round at a tenth of each size. A full run fails if tracing a block that is ten times as
+// large costs Praline more than 15 times as much. Linux only.
+
+import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { foundry, praline } from '../../tests/clients/lib/serve.mjs';
+import { threadsCpuMs } from '../growth/node.mjs';
+import { withServer } from './server.mjs';
+import { choose, titleOf } from './workloads.mjs';
+
+const TENFOLD_COST_MAX = 15;
+const TICK_MS = 10;
+const DEFAULT_COMMAND = [resolve(praline), '--write-timeout', '60000'];
+const TARGETS = {
+  anvil: [foundry('anvil'), '--no-request-size-limit'],
+  'one node': [...DEFAULT_COMMAND, '--nodes', '1'],
+  default: DEFAULT_COMMAND,
+};
+
+const { values, positionals } = parseArgs({ options: { quick: { type: 'boolean' }, rounds: { type: 'string' } }, allowPositionals: true });
+const rounds = Number(values.rounds ?? (values.quick ? 1 : 3));
+if (!Number.isInteger(rounds) || rounds < 1) {
+  console.error('--rounds takes a whole number from 1');
+  process.exit(2);
+}
+const chosen = choose(positionals);
+
+/** Returns a process's own count of its CPU time, which has steps of a tick. */
+function processCpuMs(/** @type {number} */ pid) {
+  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').replace(/.*\) /, '').split(' ');
+  return (Number(fields[11]) + Number(fields[12])) * TICK_MS;
+}
+
+/** @type {(pid: number, work: () => Promise<unknown>) => Promise<{cpuMs: number, wallMs: number}>} */
+async function usage(pid, work) {
+  const threads = new Map();
+  const [exact, coarse, start] = [threadsCpuMs(pid, threads), processCpuMs(pid), performance.now()];
+  await work();
+  // The sum over the threads misses those that have ended meanwhile. The process's two counters are each up to a tick off.
+  const cpuMs = Math.max(threadsCpuMs(pid, threads) - exact, processCpuMs(pid) - coarse - 2 * TICK_MS);
+  return { cpuMs, wallMs: performance.now() - start };
+}
+
+/** Waits until the server has written its archive, which Praline does once a second. */
+async function rest(/** @type {number} */ pid) {
+  await sleep(1100);
+  for (let attempt = 0; attempt < 300; attempt += 1) if ((await usage(pid, () => sleep(200))).cpuMs < 25) return;
+  throw new Error('the server stays busy without requests');
+}
+
+/** @type {(command: string[], workload: import('./workloads.mjs').Workload, size: number) => Promise<number>} */
+const cost = (command, workload, size) =>
+  withServer(command, async ({ url, pid }) => {
+    const work = await workload.prepare(url, size);
+    await rest(pid);
+    const busy = await usage(pid, () => work().then(() => rest(pid)));
+    const idle = await usage(pid, () => sleep(1000));
+    return busy.cpuMs - (idle.cpuMs * busy.wallMs) / idle.wallMs;
+  });
+
+const median = (/** @type {number[]} */ samples) => samples.toSorted((one, other) => one - other)[samples.length >> 1];
+
+/** Formats a figure. A dash stands for one that was left out, or is lost in the variation of an idle server. */
+function figure(/** @type {number} */ value) {
+  if (!(value > 0)) return '–';
+  return value >= 10 ? Math.round(value).toLocaleString('en') : value.toPrecision(2);
+}
+
+console.log('| CPU, ms | anvil | one node | default | one node ÷ anvil | default ÷ anvil |\n| --- | --: | --: | --: | --: | --: |');
+for (const workload of chosen) {
+  const rows = [];
+  for (const size of workload.sizes.map((full) => (values.quick ? full / 10 : full))) {
+    const targets = Object.values(TARGETS).map((command) => ({ command, samples: /** @type {number[]} */ ([]) }));
+    for (let round = 0; round < rounds; round += 1) {
+      for (const { command, samples } of targets) {
+        const isLeftOut = command === TARGETS.anvil && size > (workload.anvilMax ?? Infinity);
+        samples.push(isLeftOut ? NaN : await cost(command, workload, size));
+      }
+    }
+    const [anvil, ...own] = targets.map(({ samples }) => median(samples));
+    console.log(`| ${titleOf(workload, size)} | ${[anvil, ...own, ...own.map((ms) => ms / anvil)].map(figure).join(' | ')} |`);
+    rows.push(own);
+  }
+  const [usual, tenfold] = rows;
+  if (!tenfold) continue;
+  const ratios = tenfold.map((ms, index) => ms / usual[index]);
+  // The small block of a quick run costs no more than an idle cluster varies.
+  const isMissed = !values.quick && ratios.some((ratio) => ratio <= 0 || ratio > TENFOLD_COST_MAX);
+  console.log(`| the ratio of these two, at most ${TENFOLD_COST_MAX}${isMissed ? ', **missed**' : ''} | | ${ratios.map(figure).join(' | ')} | | |`);
+  if (isMissed) process.exitCode = 1;
+}
