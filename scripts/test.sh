@@ -4,36 +4,38 @@
 #   scripts/test.sh                 what shows that the product works: the Rust tests, client libraries, the page, projects
 #   scripts/test.sh --all           also the lints, browser tabs, the packages, and the upgrade from the last release
 #   scripts/test.sh STEP…           these steps, after the builds and installs that they need
-#   scripts/test.sh --only STEP…    these steps alone, with whatever is built and installed
+#   scripts/test.sh --only STEP…    these steps alone, with whatever is built and installed; PRALINE names another program
 #
 #   --weekly    adds the steps of the scheduled workflow: the JavaScript tracers, the site, all of coverage's accuracy, three
-#               more topologies for the clients, older Hardhats, and the programs for arm64 and Windows, under qemu and Wine
+#               more topologies for the clients, older Hardhats, the programs for arm64 and Windows under qemu and Wine,
+#               random pauses of nodes, and instruction counts beside the last release
 #   --anvil     adds a run of the clients against anvil, which checks the tests
 #   --list      prints the selected steps instead of running them
 #
-# Needs Rust, Node 20 with npm, and Python 3.10 with pip and venv. With cargo-nextest the Rust tests take less time.
-# Packages are installed to ignored directories; missing tools, such as Chromium, with apt-get and sudo.
+# Needs Rust, a C compiler, Perl, Node 20.19 with npm, and Python 3.10 with venv, and checks that first. With cargo-nextest the Rust
+# tests take less time. Packages and tools go to ignored directories. Only root and CI install a missing Chromium; CHROMIUM names one.
 # Servers use free ports and temporary directories. The last line has the numbers of
 # passed, failed and skipped tests; the exit code is 1 if any failed. Tests that cannot run here are listed with their reasons.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
+source scripts/tools.sh
 
 # The schedule. A group's steps run in order; `side_by_side` runs two groups at a time. Steps in two groups must not write to the
 # same directory. The tests in `timed` have tight time limits, so nothing runs beside them.
-installs='clients-install pip recipes-install npm-install projects-install peers-install lints site proxy browser'
+installs='clients-install pip recipes-install npm-install projects-install peers-install lints site proxy promtool browser'
 builds='tab build old check js-tracer'
-timed='rust upgrade machines page tabs web3-own arm64 windows'
+timed='rust upgrade machines page tabs web3-own arm64 windows pauses instructions'
 shared=('projects-on-one projects-on-three drop-in' clients-on-three clients-on-one clients-on-two-of-three clients-on-anvil npm
-    clients-on-branch clients-on-three-in-one recipes wheel plugin hardhats like measured accuracy month)
-second_tier='check lints tab tabs npm npm-install wheel old upgrade'
-weekly='js-tracer site accuracy hardhats clients-on-one clients-on-two-of-three clients-on-three-in-one arm64 windows'
+    clients-on-branch clients-on-three-in-one recipes wheel plugin hardhats like measured accuracy month alerts)
+second_tier='check lints tab tabs npm npm-install wheel old upgrade promtool alerts'
+weekly='js-tracer site accuracy hardhats clients-on-one clients-on-two-of-three clients-on-three-in-one arm64 windows pauses instructions'
 known="$builds $installs $timed ${shared[*]}"
 
 # Prints the steps that prepare a step.
 needs() {
     local program='build clients-install'
     case $1 in
-    rust) echo "$program proxy" ;;
+    rust | pauses) echo "$program proxy" ;;
     upgrade) echo build old ;;
     machines) echo "$program pip proxy" ;;
     page) echo "$program browser proxy projects-install" ;;
@@ -41,6 +43,7 @@ needs() {
     clients-on-* | web3-own) echo "$program pip" ;;
     recipes) echo "$program pip recipes-install" ;;
     month) echo build ;;
+    alerts) echo build promtool ;;
     wheel) echo "$program" ;;
     plugin | hardhats | like) echo "$program projects-install peers-install" ;;
     npm) echo tab build npm-install ;;
@@ -49,7 +52,34 @@ needs() {
     esac
 }
 
+# Prints the arguments of scripts/prerequisites.sh for a step. All steps get `node`.
+prerequisites() {
+    case $1 in
+    check) echo rust clippy ;;
+    npm | wheel) echo rust python ;;
+    pip | lints) echo python ;;
+    tab | tabs | build | old | js-tracer | rust | upgrade | pauses | instructions | arm64 | windows) echo rust ;;
+    esac
+}
+
+# Prints what this machine lacks for a step, which is then skipped.
+lacks() {
+    case $1 in
+    page | tabs) has_browser || echo 'Chromium or Chrome; CHROMIUM can name its path' ;;
+    alerts) command -v promtool >/dev/null || echo 'promtool, which comes with Prometheus' ;;
+    pauses) [[ $(uname) == Linux ]] || echo Linux ;;
+    instructions) command -v valgrind >/dev/null || echo valgrind ;;
+    esac
+}
+
 perform() {
+    local lacking
+    lacking=$(lacks "$1")
+    if [[ -n $lacking ]]; then
+        skip "$1" "needs $lacking"
+        may_skip
+        return
+    fi
     case $1 in
     # The program then contains the node for browser tabs, as released ones do.
     tab) scripts/browser.sh --build-tab && export PRALINE_EMBED_TAB="$target/tab/web" ;;
@@ -66,10 +96,21 @@ perform() {
     projects-install) node tests/projects/install.mjs ;;
     peers-install) scripts/npm_install.sh tests/projects/plugin && scripts/npm_install.sh tests/projects/like ;;
     pip) python_environment ;;
-    proxy) proxy || echo "the tools for the manual's proxy are missing" ;;
-    browser) browser ;;
+    proxy) proxy_tools ;;
+    promtool) tool promtool prometheus ;;
+    browser) has_browser || ! may_install || install_packages chromium || may_skip ;;
     rust) rust_tests rust --skip upgraded ;;
     upgrade) PRALINE_OLD="${PRALINE_OLD:-$(cat "$log/old")}" rust_tests upgrade upgraded ;;
+    # The tests that are left out bound a time, or expect a particular leader.
+    pauses)
+        rust_tests pauses --skip upgraded --skip replication::heartbeats:: --skip the_largest_write_keeps_the_leader \
+            --skip others_do_not_wait_for_a_slow_network --skip names_the_missing_members_at_once \
+            --skip the_leadership_is_transferred_to_the_named_member
+        ;;
+    instructions) PRALINE='' scripts/bench.sh --instructions ;;
+    alerts)
+        node -e "import('./tests/clients/lib/runner.mjs').then(({ runFolder }) => runFolder('tests/clients/machines', 'alerts')).then(process.exit)"
+        ;;
     machines) node tests/clients/machines/run.mjs ;;
     page) node tests/clients/page/run.mjs ;;
     tabs) scripts/browser.sh --test ;;
@@ -101,16 +142,17 @@ perform() {
 
 # Runs the Rust tests that the arguments after $1 select, and counts them under the name $1.
 rust_tests() {
-    local name=$1 code=0 skipped
+    local name=$1 code=0 skipped cargo=(cargo) targets=(--locked --workspace)
     local -x PRALINE_SKIPS="$log/$name-skips"
     shift
+    [[ $name != pauses ]] || cargo=(node scripts/pauses.mjs cargo) targets+=(--test cluster)
     : >"$PRALINE_SKIPS"
     {
         if cargo nextest --version >/dev/null 2>&1; then
-            cargo nextest run --locked --workspace --hide-progress-bar --color never -- "$@" || code=1
+            "${cargo[@]}" nextest run "${targets[@]}" --hide-progress-bar --color never -- "$@" || code=1
             [[ $name != rust ]] || cargo test --locked --workspace --no-fail-fast --doc || code=1
         else
-            cargo test --locked --workspace --no-fail-fast -- "$@" || code=1
+            "${cargo[@]}" test "${targets[@]}" --no-fail-fast -- "$@" || code=1
         fi
         exit $code
     } 2>&1 | tee "$log/$name.cargo"
@@ -135,25 +177,15 @@ python_environment() {
     fi
 }
 
-apt() {
-    local root=(env DEBIAN_FRONTEND=noninteractive)
-    [[ $(id -u) -eq 0 ]] || root=(sudo -n "${root[@]}")
-    "${root[@]}" apt-get update -qq && "${root[@]}" apt-get -qq "$@" >/dev/null
-}
+# CI must not lose tests unnoticed, so a missing tool is a failure there.
+may_skip() { [[ -z ${CI:-} ]]; }
 
-# A browser for the tests of the page. Without one, and without the right to install it, they fail and say so.
-browser() {
-    [[ -n "${CHROMIUM:-}" || -x /usr/bin/chromium || -x /usr/bin/chromium-browser || -x /usr/bin/google-chrome ]] && return
-    apt install --yes --no-install-recommends chromium
-}
+has_browser() { node -e "import('./tests/clients/lib/chromium.mjs').then(({ chromiumPath }) => chromiumPath())" 2>/dev/null; }
 
-# The tools for the tests of the manual's proxies, which are skipped without them. nginx is only unpacked, because its
-# installation would start a server on port 80.
-proxy() {
-    hash curl openssl 2>/dev/null || apt install --yes --no-install-recommends curl openssl
-    hash haproxy ip 2>/dev/null || apt install --yes --no-install-recommends haproxy iproute2
-    hash nginx 2>/dev/null || (cd "$log" && apt download nginx && dpkg -x nginx_*.deb "$target/nginx")
-}
+tool() { unpack_tool "$@" || { echo "$1 is missing, so its tests cannot run" && may_skip; }; }
+
+# The tools for the tests of the manual's proxies.
+proxy_tools() { tool curl && tool openssl && tool haproxy && tool nginx && tool ip iproute2; }
 
 # Returns whether the list of words $1 has the word $2.
 has() { [[ " $1 " == *" $2 "* ]]; }
@@ -221,6 +253,13 @@ if [[ -n $list ]]; then
     exit
 fi
 
+for step in $selected; do echo node && prerequisites "$step"; done | tr ' ' '\n' | sort -u | xargs scripts/prerequisites.sh || exit 2
+if [[ $(uname) == Darwin ]]; then
+    # The default temporary directory is behind a link and too long for the paths of sockets, and 256 open files are too few.
+    export TMPDIR=/private/tmp
+    ulimit -Sn 10240
+fi
+
 mkdir -p "${CARGO_TARGET_DIR:-target}"
 target=$(cd "${CARGO_TARGET_DIR:-target}" && pwd)
 log=$(mktemp -d)
@@ -228,14 +267,14 @@ second_lane=
 trap '[[ -z $second_lane ]] || kill -- "-$second_lane" 2>/dev/null; rm -rf "$log"' EXIT
 counts="$log/counts"                                       # a line for each runner: NAME PASSED FAILED SKIPPED
 export PRALINE_COUNTS="$counts" PRALINE_SKIPS="$log/skips" # a line for each test that cannot run: NAME: REASON
-export PATH="$PATH:/usr/sbin:$target/nginx/usr/sbin"
 touch "$counts" "$PRALINE_SKIPS" "$log/old"
 
 side_by_side "$builds" "$installs"
 # After a failed build the tests would run an older program.
 if ! grep -qs FAILED "$log/build.result"; then
     # The clients use the program that the Rust tests are built with.
-    export PRALINE="$target/debug/praline" PYTHONDONTWRITEBYTECODE=1
+    ! has "$selected" build || unset PRALINE
+    export PRALINE="${PRALINE:-$target/debug/praline}" PYTHONDONTWRITEBYTECODE=1
     [[ ! -f $target/python/installed.txt ]] || export PRALINE_PYTHON="$target/python/bin/python"
     in_order "$timed"
     side_by_side "${shared[@]}"

@@ -4,15 +4,16 @@
 #   scripts/test_system.sh SYSTEM [OTHER…]
 #
 # Data directories are exchanged with this machine's program (PRALINE) and with those of the OTHER systems. The script needs
-# Debian or Ubuntu on x64, and installs its tools with apt-get and rustup. `scripts/test.sh SYSTEM` also prepares the rest.
+# Debian or Ubuntu on x64, and gets its tools from rustup and, as root or in CI, from apt-get.
+# `scripts/test.sh SYSTEM` also prepares the rest.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
+source scripts/tools.sh
 system=${1:-}
 [[ $* =~ ^(windows|arm64)( windows| arm64)*$ ]] || { echo "usage: scripts/test_system.sh windows|arm64 [OTHER…]" >&2 && exit 2; }
 counts=${PRALINE_COUNTS:-/dev/null}
 if [[ $(uname -sm) != 'Linux x86_64' ]] || ! command -v apt-get >/dev/null; then
-    echo "$system: needs Linux on x64 with apt-get" | tee -a "${PRALINE_SKIPS:-/dev/null}"
-    echo "$system 0 0 1" >>"$counts"
+    skip "$system" 'needs Linux on x64 with apt-get'
     exit
 fi
 
@@ -30,9 +31,8 @@ trap '[[ ! -d $WINEPREFIX ]] || { wineserver -k; wineserver -w; }; rm -rf "$work
 
 packages() {
     [[ $(dpkg-query --show --showformat '${db:Status-Status}\n' "$@" 2>&1 | sort -u) != installed ]] || return 0
-    local root=(env DEBIAN_FRONTEND=noninteractive)
-    [[ $(id -u) -eq 0 ]] || root=(sudo -n "${root[@]}")
-    "${root[@]}" apt-get update -qq && "${root[@]}" apt-get install --yes -qq --no-install-recommends "$@" >/dev/null
+    may_install || { skip "$system" "needs the packages $*" && exit; }
+    install_packages "$@"
 }
 
 # Builds for the target $1, and copies its program $2, which another checkout's build could replace.

@@ -11,7 +11,11 @@ defaults:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 180
+    env: # as in .ci/run, so that the earlier versions share its compiled libraries
+      CARGO_TARGET_DIR: ${{ github.workspace }}/target
+      CARGO_INCREMENTAL: 0
+      CARGO_PROFILE_DEV_DEBUG: false
     steps:
       - uses: actions/checkout@v6
         with:
@@ -25,10 +29,25 @@ jobs:
       - run: rustup toolchain install 1.95 --profile minimal --component clippy,rustfmt && rustup default 1.95
       - name: Install actionlint
         run: GOBIN="$HOME/.cargo/bin" go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+      - uses: taiki-e/install-action@v2
+        with:
+          tool: cargo-deny@0.19.0,cargo-nextest
       - uses: actions/cache@v5
         with:
-          path: target/*/praline
-          key: earlier-versions-${{ hashFiles('tests/cluster/golden/*/commit') }}
+          path: |
+            ~/.cargo/registry
+            target/debug/.fingerprint
+            target/debug/build
+            target/debug/deps
+            target/tab
+          key: rust-1.95-${{ hashFiles('Cargo.lock', 'Cargo.toml', 'src/test_features/Cargo.toml') }}
+      - uses: actions/cache@v5
+        with:
+          path: |
+            target/*/praline
+            !target/debug/praline
+            !target/doc/praline
+          key: earlier-versions-${{ hashFiles('tests/cluster/golden/*/commit', 'scripts/old.sh') }}
       - name: Build the earlier versions
         run: |
           programs=$(scripts/old.sh)
@@ -47,8 +66,15 @@ jobs:
         with:
           node-version: 20
       - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+      - uses: actions/cache@v5
+        with:
+          path: |
+            ~/.cargo/registry
+            target
+          key: rust-1.95-${{ matrix.runner }}-${{ hashFiles('Cargo.lock', 'Cargo.toml') }}
       - name: Build and try the binaries
         run: scripts/package.sh binaries packages
         env:
+          CARGO_INCREMENTAL: 0
           PRALINE_PROFILE: dev
           PRALINE_EMBED_TAB: ""

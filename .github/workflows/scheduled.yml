@@ -34,6 +34,10 @@ jobs:
             run: cargo test --locked -p praline-chain -p praline-chain-runs -p praline-rpc --features praline-chain/js-tracer,praline-rpc/js-tracer
           - name: weekly steps
             run: scripts/test.sh js-tracer site accuracy hardhats clients-on-one clients-on-two-of-three clients-on-three-in-one
+          - name: random pauses
+            run: scripts/test.sh pauses
+          - name: instruction counts
+            run: sudo apt-get update && sudo apt-get install --yes valgrind && scripts/test.sh instructions
           - name: arm64 and Windows
             run: scripts/test.sh arm64 windows
           - name: real tools
@@ -47,9 +51,12 @@ jobs:
     steps:
       - uses: actions/checkout@v6
         with:
-          fetch-depth: 0 # `cargo install --git` cannot fetch from a shallow clone
+          fetch-depth: 0 # `cargo install --git` cannot fetch from a shallow clone, and scripts/old.sh needs the last release
       - uses: actions/setup-node@v6
         with:
           node-version: 20
       - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+      - uses: taiki-e/install-action@v2
+        with:
+          tool: cargo-deny@0.19.0,cargo-nextest
       - run: ${{ matrix.run }}
