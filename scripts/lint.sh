@@ -1,21 +1,26 @@
 #!/usr/bin/env bash
 # Lints what is not Rust: JavaScript (oxlint, and tsc outside tests/), shell scripts, Python (ruff, and mypy for the package) and
-# the workflows. The files in scripts/lint/exempt.txt are older than these checks; no file joins that list.
+# the workflows. The files in scripts/lint/exempt.txt are older than these checks, and only have to pass oxlint's rules against
+# mistakes; no file joins that list.
 #
-# Installs its tools: from npm and PyPI to ignored directories, shellcheck with apt, actionlint with micromamba. Without
-# actionlint that check is skipped. PRALINE_COUNTS and PRALINE_SKIPS: see scripts/test.sh.
+# Gets its tools into ignored directories: from npm and PyPI, shellcheck from apt, actionlint with micromamba. Without one of
+# the last two, its check is skipped. PRALINE_COUNTS and PRALINE_SKIPS: see scripts/test.sh.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
+source scripts/tools.sh
 tools="${CARGO_TARGET_DIR:-$PWD/target}/lint"
 PATH="$PWD/scripts/lint/node_modules/.bin:$PATH:$tools/python/bin:$tools/conda/bin"
 passed=0 failed=0 skipped=0
 
-# Runs a check on the files that match a pattern and are not exempt, if there are any.
+# Lists the files that match a pattern and are not exempt.
+matching() { git ls-files --cached --others --exclude-standard | grep -E "$1" | grep -vxFf scripts/lint/exempt.txt; }
+
+# Runs the check $1 on the files in the lines of $2, if there are any.
 check() {
-    local name=$1 pattern=$2 files=() file
+    local name=$1 files=() file
     while IFS= read -r file; do
         [[ ! -f $file ]] || files+=("$file")
-    done < <(git ls-files --cached --others --exclude-standard | grep -E "$pattern" | grep -vxFf scripts/lint/exempt.txt)
+    done <<<"$2"
     [[ ${#files[@]} -gt 0 ]] || return 0
     echo "--- $name: ${#files[@]} files"
     "$name" "${files[@]}"
@@ -34,20 +39,27 @@ javascript() {
     npm_tools && oxlint --deny-warnings --deny correctness --deny no-shadow --deny eqeqeq "$@"
 }
 
-# tsc also reports on the files that these import, which may be exempt.
+exempt_javascript() {
+    npm_tools && oxlint --deny-warnings --deny correctness --disable-unicorn-plugin --allow no-unused-vars \
+        --allow no-unused-expressions --allow no-unused-private-class-members "$@"
+}
+
+# tsc also reports on the files that these import, which may be exempt or libraries. Hardhat is an optional peer of the npm
+# package, and is not installed here.
 types() {
     npm_tools || return 1
     local report
-    report=$(tsc --noEmit --allowJs --checkJs --strict --skipLibCheck --pretty false --target es2023 --module nodenext \
+    report=$(tsc --noEmit --allowJs --checkJs --strict --pretty false --target es2023 --module nodenext \
         --typeRoots scripts/lint/node_modules/@types --types node "$@") && return 0
-    [[ $report == *"error TS"* ]] && ! grep 'error TS' <<<"$report" | grep -vFf <(sed 's/$/(/' scripts/lint/exempt.txt)
+    [[ $report == *"error TS"* ]] && ! grep 'error TS' <<<"$report" |
+        grep -vE "^[^(]*node_modules/|\.d\.m?ts\(.*Cannot find module 'hardhat/" | grep -vFf <(sed 's/$/(/' scripts/lint/exempt.txt)
 }
 
 shell() {
-    if ! command -v shellcheck >/dev/null; then
-        local root=()
-        [[ $(id -u) -eq 0 ]] || root=(sudo -n)
-        "${root[@]}" apt-get update -qq && "${root[@]}" apt-get install --yes -qq shellcheck >/dev/null
+    if ! unpack_tool shellcheck; then
+        echo "lint of the shell scripts: needs shellcheck" | tee -a "${PRALINE_SKIPS:-/dev/null}"
+        [[ -z ${CI:-} ]] || return 1
+        return 77
     fi
     shellcheck --external-sources "$@"
 }
@@ -77,11 +89,12 @@ workflows() {
     actionlint "$@"
 }
 
-check javascript '\.[cm]?js$'
-check types '^(src|scripts|benches)/.*\.[cm]?js$'
-check shell '\.sh$'
-check python '\.py$'
-check python_types '^scripts/python/.*\.py$'
-check workflows '^\.github/workflows/'
+check javascript "$(matching '\.[cm]?[jt]s$')"
+check exempt_javascript "$(grep 'js$' scripts/lint/exempt.txt)"
+check types "$(matching '^(src|scripts|benches)/.*\.[cm]?[jt]s$')"
+check shell "$({ matching '\.sh$'; git grep --untracked -InE '^#!.*[/ ](ba)?sh$' | sed -n 's/:1:#!.*//p'; } | sort -u)"
+check python "$(matching '\.pyi?$')"
+check python_types "$(matching '^scripts/python/.*\.pyi?$')"
+check workflows "$(matching '^\.github/workflows/')"
 echo "lint $passed $failed $skipped" | tee -a "${PRALINE_COUNTS:-/dev/null}"
 [[ $failed -eq 0 ]]
