@@ -2,6 +2,7 @@
 # Builds the packages of a release. The release workflow runs the steps on different machines.
 #
 #   scripts/package.sh OUT                   all steps, for this machine
+#   scripts/package.sh notices OUT           writes the libraries' licence notices to OUT/LICENSE-THIRD-PARTY, for the last two steps
 #   scripts/package.sh binaries OUT          builds the binaries into OUT/SYSTEM, and tries them
 #   scripts/package.sh archives OUT          packs each OUT/SYSTEM: archives, SHA256SUMS, and npm tarballs in OUT/npm
 #   scripts/package.sh wheels OUT            packs each OUT/SYSTEM as a wheel for Python, in OUT/python
@@ -13,8 +14,8 @@ set -euo pipefail
 
 # The oldest glibc that the Linux binaries run on: that of RHEL 8 and Debian 10. scripts/python/hatch_build.py names it, too.
 glibc=2.28
-steps=(binaries archives wheels)
-case "${1:-}" in binaries | archives | wheels) steps=("$1") && shift ;; esac
+steps=(notices binaries archives wheels)
+case "${1:-}" in notices | binaries | archives | wheels) steps=("$1") && shift ;; esac
 if [[ $# -ne 1 || $1 == -* ]]; then
     sed -n '2,/^set/s/^# \{0,1\}//p' "$0" >&2
     exit 2
@@ -52,6 +53,19 @@ build() {
     fi
 }
 
+notices() {
+    node scripts/notices.mjs >"$out/notices.part"
+    mv "$out/notices.part" "$out/LICENSE-THIRD-PARTY"
+}
+
+# Makes the directory of a system ready for packing.
+prepare() {
+    [[ -f $out/LICENSE-THIRD-PARTY ]] || notices
+    cp LICENSE-* "$out/LICENSE-THIRD-PARTY" "$1"
+    # Artifacts of workflows lose their modes.
+    chmod +x "$1"/praline*
+}
+
 binaries() {
     local system suffix=
     system=$(node -p 'process.platform + "-" + process.arch')
@@ -67,10 +81,9 @@ archives() {
     local dir system programs=()
     for dir in "$out"/*-*64; do
         system=${dir##*/}
-        # Artifacts of workflows lose their modes.
-        chmod +x "$dir"/praline*
-        cp LICENSE-* "$dir"
-        tar -czf "$out/praline-$system.tar.gz" -C "$dir" .
+        prepare "$dir"
+        # An entry for `.` would set the mode and the owner of the directory in which the archive is unpacked.
+        (cd "$dir" && tar -czf "$out/praline-$system.tar.gz" praline* LICENSE-*)
         if [[ $system == win32-* ]]; then programs+=("$system=$dir/praline.exe"); else programs+=("$system=$dir/praline"); fi
     done
     (cd "$out" && shasum -a 256 praline-*.tar.gz >SHA256SUMS)
@@ -84,7 +97,7 @@ wheels() {
     trap 'rm -rf "$tools"' EXIT
     PIP_ROOT_USER_ACTION=ignore python3 -m pip install --quiet --disable-pip-version-check --no-compile --target "$tools" hatchling==1.33.0
     for dir in "$out"/*-*64; do
-        chmod +x "$dir"/praline*
+        prepare "$dir"
         (cd scripts/python && PRALINE_WHEEL_OF=$dir PYTHONPATH=$tools python3 -B -m hatchling build --target wheel --directory "$out/python")
     done
 }

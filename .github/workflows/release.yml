@@ -1,12 +1,15 @@
 # A tag `v1.2.3` makes a release: binaries for each system, the npm packages, the wheels, the image, the site. `version` in Cargo.toml
 # must be the tag's. A tag such as `v1.2.3-rc.1` makes a prerelease. Every job can be run again.
 #
+# A run by hand is a rehearsal: it builds and tries everything, keeps the packages as artifacts, and publishes nothing.
+#
 # npm and PyPI trust this workflow, so no token is kept. That trust is set up by hand: for the first two releases,
 # follow "Releasing" in docs/development.md.
 name: release
 on:
   push:
     tags: ["v*"]
+  workflow_dispatch:
 permissions:
   contents: read
 defaults:
@@ -18,6 +21,7 @@ jobs:
     steps:
       - uses: actions/checkout@v6
       - name: Compare the tag with the version
+        if: github.event_name == 'push'
         run: grep -qxF "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml || { echo "Cargo.toml has another version than the tag"; exit 1; }
       - name: Build the node for browser tabs, which all binaries contain
         run: |
@@ -30,8 +34,26 @@ jobs:
           name: tab-web
           path: tab-web
           overwrite: true
+  notices:
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24
+      - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+      - uses: taiki-e/install-action@v2
+        with:
+          tool: cargo-deny@0.19.0
+      - run: scripts/deny.sh && scripts/package.sh notices packages
+      - uses: actions/upload-artifact@v6
+        with:
+          name: notices
+          path: packages/LICENSE-THIRD-PARTY
+          if-no-files-found: error
+          overwrite: true
   binaries:
-    needs: tab
+    needs: [tab, notices]
     strategy:
       fail-fast: false
       matrix:
@@ -65,6 +87,10 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: "3.12"
+      - uses: actions/download-artifact@v7
+        with:
+          name: notices
+          path: packages
       - name: Build and try the wheel
         run: |
           scripts/package.sh wheels packages
@@ -97,8 +123,22 @@ jobs:
       - uses: actions/setup-node@v6
         with:
           node-version: 24
+      - uses: actions/download-artifact@v7
+        with:
+          name: notices
+          path: packages
       - run: scripts/package.sh archives packages
+      - uses: actions/upload-artifact@v6
+        with:
+          name: packages
+          path: |
+            packages/praline-*.tar.gz
+            packages/SHA256SUMS
+            packages/npm
+            packages/python
+          overwrite: true
       - name: Publish the archives
+        if: github.event_name == 'push'
         # A published release may be immutable, so it stays a draft until it has all files.
         run: |
           tag=$GITHUB_REF_NAME flags=(--draft --generate-notes --verify-tag)
@@ -115,6 +155,7 @@ jobs:
         env:
           GH_TOKEN: ${{ github.token }}
       - name: Publish to npm
+        if: github.event_name == 'push'
         run: |
           version=${GITHUB_REF_NAME#v} tag=latest
           [[ $version != *-* ]] || tag=next
@@ -124,6 +165,7 @@ jobs:
               [[ $(npm view "$name@$version" version 2>/dev/null) == "$version" ]] || npm publish --access public --tag "$tag" "$tarball"
           done
   pypi:
+    if: github.event_name == 'push'
     needs: binaries
     runs-on: ubuntu-24.04
     permissions:
@@ -138,8 +180,6 @@ jobs:
         with:
           skip-existing: true
   image:
-    # The variable IMAGE is the image's name with its registry; USER and the secret IMAGE_TOKEN may push there.
-    if: vars.IMAGE != ''
     needs: binaries
     runs-on: ubuntu-24.04
     steps:
@@ -148,16 +188,27 @@ jobs:
         with:
           pattern: linux-*64
           path: packages
-      - name: Pack the binaries that were tried, for both processors
+      - uses: actions/download-artifact@v7
+        with:
+          name: notices
+          path: built/out/licenses
+      - name: Pack the binaries that were tried, and try the image
         run: |
-          mkdir -p built/out
+          cp LICENSE-* built/out/licenses
           mv packages/linux-x64 built/out/amd64
           mv packages/linux-arm64 built/out/arm64
           chmod +x built/out/*/praline*
+          docker buildx create --use
+          docker buildx build --file scripts/docker/Dockerfile --build-context build=built --tag praline --load .
+          docker run --rm praline --version
+          docker run --rm --entrypoint test praline -s /usr/share/doc/praline/LICENSE-THIRD-PARTY
+      - name: Push the image for both processors
+        # The variable IMAGE is the image's name with its registry; USER and the secret IMAGE_TOKEN may push there.
+        if: github.event_name == 'push' && vars.IMAGE != ''
+        run: |
           tags=(--tag "$IMAGE:${GITHUB_REF_NAME#v}")
           [[ $GITHUB_REF_NAME == *-* ]] || tags+=(--tag "$IMAGE:latest")
           echo "$TOKEN" | docker login "${IMAGE%%/*}" --username "$NAME" --password-stdin
-          docker buildx create --use
           docker buildx build --file scripts/docker/Dockerfile --build-context build=built --platform linux/amd64,linux/arm64 "${tags[@]}" --push .
         env:
           IMAGE: ${{ vars.IMAGE }}
@@ -180,7 +231,7 @@ jobs:
       artifact: site-${{ github.run_attempt }}
   pages:
     # Pages must have the source "GitHub Actions", and its environment must admit the tags `v*`. A prerelease leaves the site as it is.
-    if: ${{ !contains(github.ref_name, '-') }}
+    if: github.event_name == 'push' && !contains(github.ref_name, '-')
     needs: [site, publish]
     runs-on: ubuntu-24.04
     permissions:

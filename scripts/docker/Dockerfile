@@ -14,13 +14,14 @@
 # Three nodes in three containers: compose.yaml.
 
 FROM rust:1.95-slim-bookworm AS build
-# The C libraries of the EVM (secp256k1, blst, c-kzg) are compiled from their sources. Any version of these tools works.
+# The C libraries of the EVM (secp256k1, blst, c-kzg) are compiled from their sources, and Node collects the
+# licence notices. Any version of these tools works.
 # hadolint ignore=DL3008
 RUN apt-get update \
-    && apt-get install --yes --no-install-recommends gcc libc6-dev make perl \
+    && apt-get install --yes --no-install-recommends gcc libc6-dev make nodejs perl \
     && rm -rf /var/lib/apt/lists/*
 WORKDIR /praline
-COPY Cargo.toml Cargo.lock ./
+COPY Cargo.toml Cargo.lock .deny.toml LICENSE-* ./
 COPY src src
 COPY benches benches
 COPY chain-config chain-config
@@ -32,7 +33,9 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry \
     && tab="$(scripts/browser.sh --build-tab)" \
     && PRALINE_EMBED_TAB="$tab" cargo build --profile dist --locked --package praline --package simulator --bins \
     && install -D target/dist/praline "/out/$TARGETARCH/praline" \
-    && install target/dist/simulator "/out/$TARGETARCH/praline-simulator"
+    && install target/dist/simulator "/out/$TARGETARCH/praline-simulator" \
+    && scripts/package.sh notices /out/licenses \
+    && cp LICENSE-* /out/licenses
 
 # The last stage runs nothing, so an image for another processor needs no emulator.
 FROM --platform=$BUILDPLATFORM debian:bookworm-slim AS user
@@ -45,6 +48,7 @@ COPY --from=user --chown=10001:10001 /empty/ /
 # A release replaces the stage `build` by its binaries (`--build-context`).
 ARG TARGETARCH
 COPY --from=build /out/$TARGETARCH/ /usr/local/bin/
+COPY --from=build /out/licenses/ /usr/share/doc/praline/
 USER 10001:10001
 WORKDIR /data
 # Clients connect from outside the container.

@@ -4,7 +4,7 @@
 //
 // Names of systems and processors are Node's (`process.platform`, `process.arch`). The version is that of Cargo.toml. The
 // last lines are the tarballs' paths; publish those of the platforms first. This script publishes nothing.
-// A `praline-simulator` beside a program goes into its package.
+// A `praline-simulator` and a `LICENSE-THIRD-PARTY` beside a program go into its package. scripts/package.sh provides both.
 
 import { execFileSync } from 'node:child_process';
 import { chmodSync, cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
@@ -64,6 +64,9 @@ function platformPackage(platform, arch, program) {
   const simulator = file.replace('praline', 'praline-simulator');
   const built = join(dirname(realpathSync(program)), simulator);
   if (existsSync(built)) cpSync(built, join(folder, 'bin', simulator));
+  const notices = join(dirname(program), 'LICENSE-THIRD-PARTY');
+  if (existsSync(notices)) cpSync(notices, join(folder, 'LICENSE-THIRD-PARTY'));
+  else console.error(`${name} lacks the notices of its libraries; use scripts/package.sh for a package that you distribute`);
   addLicenses(folder);
   write(join(folder, 'package.json'), {
     name,

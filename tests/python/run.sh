@@ -22,7 +22,7 @@ for other in linux-x64 linux-arm64 darwin-x64 darwin-arm64 win32-x64; do
 done
 # Without its symbols, the program is packed twice as fast.
 strip -o "$work/packages/$system/praline" "$program" || cp "$program" "$work/packages/$system/praline"
-scripts/package.sh wheels "$work/packages"
+GITHUB_REPOSITORY=example/praline scripts/package.sh wheels "$work/packages"
 
 # The compiler of the tests' contracts.
 scripts/npm_install.sh tests/clients

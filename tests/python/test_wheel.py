@@ -1,6 +1,7 @@
 """What `scripts/package.sh wheels` builds, as pip installs it."""
 
 import os
+import re
 import subprocess
 import sys
 from importlib import metadata
@@ -27,7 +28,21 @@ def test_the_command_has_the_version_of_the_package(command):
 
 def test_the_package_is_installed_with_types_and_licences():
     assert Path(praline_node.__file__).is_relative_to(sys.prefix)
-    assert {"py.typed", "LICENSE-MIT", "LICENSE-APACHE"} <= {file.name for file in metadata.files("praline-node")}
+    files = {file.name: file for file in metadata.files("praline-node")}
+    assert {"py.typed", "LICENSE-MIT", "LICENSE-APACHE"} <= files.keys()
+    assert "Mozilla Public License" in files["LICENSE-THIRD-PARTY"].read_text()
+
+
+def test_the_package_links_to_its_guide():
+    links = metadata.metadata("praline-node").get_all("Project-URL")
+    assert "Documentation, https://github.com/example/praline/blob/main/docs/python.md" in links
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux has glibc")
+def test_the_tag_names_the_glibc_that_the_binary_needs():
+    headers = subprocess.check_output(["objdump", "-p", Path(sys.executable).with_name("praline")], text=True)
+    needed = max(28, *map(int, re.findall(r"GLIBC_2\.(\d+)", headers)))
+    assert f"manylinux_2_{needed}_" in metadata.distribution("praline-node").read_text("WHEEL")
 
 
 @pytest.mark.parametrize("system", [system for system in PLATFORMS if system != os.environ["SYSTEM"]])
