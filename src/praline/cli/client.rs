@@ -37,7 +37,7 @@ pub(super) enum CallError {
     Timeout(u64),
     #[error("{0}")]
     Connect(String),
-    #[error("{0}; `SSL_CERT_FILE` names the certificate of a private authority")]
+    #[error("{0}; to trust a private authority, set `SSL_CERT_FILE` to its certificate")]
     Certificate(String),
     #[error("{0}")]
     Http(String),

@@ -39,7 +39,9 @@ pub(super) enum InstanceError {
     File { path: PathBuf, source: io::Error },
     #[error("the program did not start; its output:\n{0}")]
     NotReady(String),
-    #[error("no instance named `{0}` is running; `praline instances list` shows those that are")]
+    #[error(
+        "no instance named `{0}` is running; `praline instances list` shows the running instances"
+    )]
     Unknown(String),
     #[error("cannot stop the instance `{0}`: {1}")]
     Signal(String, io::Error),

@@ -48,7 +48,7 @@ pub(super) enum MemberError {
     #[error("the cluster has no member `{0}`; `praline member list` shows all")]
     Unknown(String),
     #[error(
-        "name the new member's key: `--public-key HEX`, or `--key-file FILE` with the file here"
+        "name the new member's key: `--public-key HEX`, or `--key-file FILE` if the key file is on this machine"
     )]
     NoKey,
     #[error("the key file `{}`: {problem}", path.display())]

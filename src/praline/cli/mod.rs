@@ -19,6 +19,7 @@ mod chain;
 mod client;
 mod compact;
 mod compat;
+mod completions;
 mod coverage;
 mod departures;
 mod flags;
@@ -39,6 +40,7 @@ mod snapshot;
 mod start;
 mod status;
 mod table;
+mod tips;
 mod token;
 mod transfer;
 mod verify;
@@ -104,7 +106,9 @@ enum CliError {
     Sim(#[from] sim::SimError),
     #[error("the runtime cannot start: {0}")]
     Runtime(io::Error),
-    #[error("cannot write `{}`: {source}; choose a path where no file is yet", path.display())]
+    #[error("cannot write to standard output: {0}")]
+    Stdout(io::Error),
+    #[error("cannot write `{}`: {source}; choose a path that does not exist yet", path.display())]
     Write { path: PathBuf, source: io::Error },
     #[error("`--log-file`: cannot append to `{}`: {source}; choose another file", path.display())]
     LogFile { path: PathBuf, source: io::Error },
@@ -145,9 +149,9 @@ pub fn main() -> ExitCode {
     let program = words.next();
     let words = program.into_iter().chain(ganache::translate(words));
     let words: Vec<_> = words.collect();
-    let matches = match flags::command_for(&words).try_get_matches_from(words) {
+    let matches = match flags::command_for(&words).try_get_matches_from(&words) {
         Ok(matches) => matches,
-        Err(error) => return refuse(&error),
+        Err(error) => return refuse(&tips::improve(error, &words)),
     };
     let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     if let Some(message) = cli.run.compat.rejection() {
@@ -267,6 +271,7 @@ fn run(task: Task, printer: &Printer) -> Result<(), CliError> {
         Command::Backup(backup) => backup::backup(&backup, printer),
         Command::Restore(restore) => backup::restore(*restore, printer),
         Command::Instances(instances) => instances::run(&instances, printer),
+        Command::Completions { shell } => completions::run(shell),
         Command::Sim(flags) => sim::run(flags),
     }
 }

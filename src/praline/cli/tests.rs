@@ -1,5 +1,6 @@
 #![allow(clippy::unwrap_used)]
 
+mod habits;
 mod reference;
 mod settings;
 mod surface;
@@ -31,46 +32,6 @@ fn settings_of(words: &[&str]) -> Settings {
 /// A single node with these flags.
 fn config_of(words: &[&str]) -> Result<ClusterConfig, ConfigError> {
     ClusterConfig::generate(&[[1; 32]], 8545, &settings_of(words))
-}
-
-/// Users see this help first, so it must fit a small terminal.
-#[test]
-fn the_short_help_fits_one_screen() {
-    let words = ["praline", "-h"].map(std::ffi::OsString::from);
-    let help = flags::command_for(&words)
-        .term_width(100)
-        .try_get_matches_from(&words)
-        .unwrap_err()
-        .to_string();
-    assert!(help.lines().count() <= 40, "{help}");
-    for wanted in [
-        "--nodes",
-        "--port",
-        "--block-time",
-        "--fork-url <URL>",
-        "--artifacts <DIR>",
-        "--like <NODE>",
-        "status",
-        "--data-dir mychain",
-    ] {
-        assert!(help.contains(wanted), "{wanted}: {help}");
-    }
-    assert!(!help.contains("--price-bump"), "{help}");
-}
-
-#[test]
-fn the_help_is_sound_and_ends_with_examples() {
-    let command = flags::command();
-    command.clone().debug_assert();
-    let main = command.clone().render_long_help().to_string();
-    let examples = main.split("Examples:").nth(1).unwrap();
-    assert!(examples.contains("praline status"));
-    for command in std::iter::once(&command).chain(command.get_subcommands()) {
-        for arg in command.get_arguments().filter(|arg| !arg.is_hide_set()) {
-            let help = arg.get_help().unwrap().to_string();
-            assert!(!help.ends_with('.') && !help.contains('\n'), "{help}");
-        }
-    }
 }
 
 #[test]

@@ -97,7 +97,8 @@ pub struct UnknownHardfork(pub String);
 impl FromStr for Hardfork {
     type Err = UnknownHardfork;
 
-    /// Parses the spellings of ganache, anvil and Hardhat: any case, with or without `-` and `_`.
+    /// Parses the spellings of ganache, anvil and Hardhat, and the names of network upgrades such as Pectra: any case,
+    /// with or without `-` and `_`.
     fn from_str(name: &str) -> Result<Self, Self::Err> {
         let plain = |text: &str| text.replace(['-', '_'], "").to_ascii_lowercase();
         let wanted = plain(name);
@@ -105,6 +106,11 @@ impl FromStr for Hardfork {
             "latest" => Ok(Self::LATEST),
             "amsterdamdraft" => Ok(Self::AmsterdamDraft),
             "merge" => Ok(Self::Paris),
+            "shapella" => Ok(Self::Shanghai),
+            "dencun" => Ok(Self::Cancun),
+            "pectra" => Ok(Self::Prague),
+            "fusaka" => Ok(Self::Osaka),
+            "glamsterdam" => Ok(Self::Amsterdam),
             "tangerinewhistle" | "eip150" => Ok(Self::Tangerine),
             "eip158" => Ok(Self::SpuriousDragon),
             _ => Self::ALL

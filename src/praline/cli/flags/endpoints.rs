@@ -8,10 +8,14 @@ use std::{collections::BTreeMap, env, path::Path};
 #[derive(Debug, thiserror::Error)]
 pub(in crate::cli) enum EndpointError {
     #[error(
-        "it is neither a URL that begins with http://, https://, ws:// or wss://, nor a name in `[rpc_endpoints]` of foundry.toml, which has {}",
+        "the value is neither a URL that begins with http://, https://, ws:// or wss://, nor a name in `[rpc_endpoints]` of foundry.toml, which has {}",
         .0.join(", ")
     )]
     Unknown(Vec<String>),
+    #[error(
+        "pass a URL that begins with http://, https://, ws:// or wss://. To use a network name instead, define the name under `[rpc_endpoints]` in foundry.toml, and start Praline in that project"
+    )]
+    NoNames,
     #[error("`{name}` in foundry.toml needs the variable {variable}; set it, or add it to `.env`")]
     Variable { name: String, variable: String },
     #[error("{0}")]
@@ -96,8 +100,12 @@ pub(super) fn resolve(text: &str) -> Result<String, EndpointError> {
                 .flat_map(|config| config.endpoints().into_keys());
             let names: Vec<_> = names.map(str::to_owned).collect();
             // A later part may belong to the URL before it.
-            if urls.is_empty() && !part.contains("://") && !names.is_empty() {
-                return Err(EndpointError::Unknown(names));
+            if urls.is_empty() && !part.contains("://") && !part.is_empty() {
+                return Err(if names.is_empty() {
+                    EndpointError::NoNames
+                } else {
+                    EndpointError::Unknown(names)
+                });
             }
             urls.push(part.to_owned());
             continue;

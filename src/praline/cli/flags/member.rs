@@ -5,12 +5,12 @@ use std::path::PathBuf;
 
 const EXAMPLES: &str = "\
 Examples:
-  praline keys --out node4.key                   an identity, made where the new node will run
+  praline keys --out node4.key                   generate a key on the new node's machine
   praline member add --name node4 --peer 127.0.0.1:30548 --rpc 127.0.0.1:8548 --key-file node4.key --out node4.toml
-                                                 a learner, and the config for its machine
-  praline node --config node4.toml --node node4  it gets the whole chain, and serves all of the RPC
-  praline member promote node4                   it votes
-  praline member remove node2                    after the loss of a machine or its disk
+                                                 add the node as a learner, and write its config
+  praline node --config node4.toml --node node4  start the node, which downloads the chain
+  praline member promote node4                   let the node vote
+  praline member remove node2                    remove a node whose machine is lost
 
 A node that lost its disk can start again under its own name: it syncs from the others and votes when that is safe.";
 
@@ -29,7 +29,7 @@ pub(in crate::cli) enum MemberCommand {
     Config(ConfigFlags),
     /// Promote a learner to a voter
     Promote(NameFlags),
-    /// Remove a member; its name and key can be reused, its id cannot
+    /// Remove a member. You can reuse its name and key, but not its id
     Remove(NameFlags),
     /// Show all members
     List(ListFlags),
@@ -47,23 +47,23 @@ pub(in crate::cli) struct ClusterArgs {
         help_heading = "Cluster"
     )]
     pub(in crate::cli) config: Option<PathBuf>,
-    /// Any node of the cluster, for example <http://127.0.0.1:8546> [default: those of the config]
+    /// URL of any node of the cluster, for example <http://127.0.0.1:8546> [default: the members in the config file]
     #[arg(short, long, value_name = "URL", help_heading = "Cluster")]
     pub(in crate::cli) url: Option<String>,
 }
 
 #[derive(Debug, Args)]
 pub(in crate::cli) struct AddFlags {
-    /// Its name: letters, digits, - and _
+    /// Name of the new member, made of letters, digits, - and _
     #[arg(long, value_name = "NAME")]
     pub(in crate::cli) name: String,
-    /// Address for the other members
+    /// Address at which the other members reach the new member
     #[arg(long, value_name = "HOST:PORT")]
     pub(in crate::cli) peer: String,
-    /// Address for clients
+    /// Address at which clients reach the new member
     #[arg(long, value_name = "HOST:PORT")]
     pub(in crate::cli) rpc: String,
-    /// Its public key, as `praline keys --out FILE` printed it
+    /// Public key of the new member, as `praline keys --out FILE` printed it
     #[arg(long, value_name = "HEX")]
     pub(in crate::cli) public_key: Option<String>,
     #[command(flatten)]
@@ -74,7 +74,7 @@ pub(in crate::cli) struct AddFlags {
 
 #[derive(Debug, Args)]
 pub(in crate::cli) struct ConfigFlags {
-    /// The member
+    /// Name of the member
     #[arg(value_name = "NAME")]
     pub(in crate::cli) name: String,
     #[command(flatten)]
@@ -86,17 +86,17 @@ pub(in crate::cli) struct ConfigFlags {
 /// The settings of one machine.
 #[derive(Debug, Args)]
 pub(in crate::cli) struct MachineFlags {
-    /// Its key file, as its config will name it [default: NAME.key]
+    /// Path of the member's key file, to write into the member's config [default: NAME.key]
     #[arg(long, value_name = "FILE")]
     pub(in crate::cli) key_file: Option<PathBuf>,
-    /// Write its config to a new file, instead of printing it
+    /// Write the member's config to a new file, instead of printing it
     #[arg(short, long, value_name = "FILE")]
     pub(in crate::cli) out: Option<PathBuf>,
 }
 
 #[derive(Debug, Args)]
 pub(in crate::cli) struct NameFlags {
-    /// The member
+    /// Name of the member
     #[arg(value_name = "NAME")]
     pub(in crate::cli) name: String,
     #[command(flatten)]

@@ -39,38 +39,47 @@ pub(super) use values::random_phrase;
 
 const EXAMPLES: &str = "\
 Examples:
-  praline                                       three nodes at 8545, 8546, 8547
-  praline --data-dir mychain                    the same, and the chain survives restarts
-  praline --nodes 1 --port 9545                 a plain dev chain on one port
-  praline --nodes 5 --ephemeral -b 2            five nodes in memory, a block every two seconds
-  praline --chains mainnet,base,31338           forks of two networks and an empty chain, at /chain/NAME
-  praline node                                  one node of three; run it in three terminals
-  praline node --config lab.toml --node node2   a specific node, for example on a machine of its own
-  praline status                                who leads, who lags, who is down
-  praline keys --count 3                        identities for a config of your own
-  praline --nodes 1 --detach                    in the background; praline instances stop NAME ends it
-  cast block-number -r http://127.0.0.1:8546    any client, any port
+  praline                                       start three nodes on ports 8545, 8546 and 8547
+  praline --data-dir mychain                    persist the chain across restarts
+  praline --nodes 1 --port 9545                 start a single node on port 9545
+  praline --nodes 5 --ephemeral -b 2            run five nodes in memory, and mine every 2 seconds
+  praline --chains mainnet,base,31338           add two forks and an empty chain, at /chain/NAME
+  praline node                                  start one of three nodes as a separate process
+  praline node --config lab.toml --node node2   start a specific node of your config file
+  praline status                                show which nodes lead, lag behind or are down
+  praline keys --count 3                        generate node keys for your config file
+  praline --nodes 1 --detach                    run a node in the background
+  cast block-number -r http://127.0.0.1:8546    connect a client to any of the nodes
 
 Every flag has an environment variable, such as PRALINE_CHAIN_ID for `--chain-id`. A flag overrides
 its variable, which overrides the config. docs/options.md lists all flags, variables and config keys.";
 
 const NODE_EXAMPLES: &str = "\
 Examples:
-  praline node                            the first node of chain-config/cluster.toml that is free
-  praline node --node node2               a specific one
+  praline node                            start the first free node of chain-config/cluster.toml
+  praline node --node node2               start a specific node
   praline node --config lab.toml --node b --host 0.0.0.0 --peer-host 0.0.0.0
-                                          one of several machines
+                                          start a node that other machines can reach
 
-The chain is set by the config, because all nodes must agree on it. Data is always on disk:
-the node resumes where it stopped, also after SIGKILL.";
+Set the chain's options in the config file, because all nodes must agree on them. The node always
+stores its data on disk, and resumes where it stopped, even after SIGKILL.";
+
+const COMPLETIONS_EXAMPLES: &str = "\
+Examples:
+  echo 'eval \"$(praline completions bash)\"' >> ~/.bashrc
+  echo 'eval \"$(praline completions zsh)\"' >> ~/.zshrc
+  praline completions fish > ~/.config/fish/completions/praline.fish";
 
 /// The flags that `praline -h` shows.
-const COMMON: [&str; 17] = [
+const COMMON: [&str; 20] = [
     "nodes",
     "port",
     "help",
     "like",
     "fork-url",
+    "chains",
+    "coverage",
+    "detach",
     "artifacts",
     "chain-id",
     "hardfork",
@@ -86,14 +95,14 @@ const COMMON: [&str; 17] = [
 ];
 
 /// The commands that `praline -h` shows.
-const COMMON_COMMANDS: [&str; 4] = ["node", "status", "member", "backup"];
+const COMMON_COMMANDS: [&str; 3] = ["node", "status", "chain"];
 
 const COMMON_EXAMPLES: &str = "\
 Examples:
-  praline                      three nodes of one chain at ports 8545, 8546 and 8547
-  praline --nodes 1            a plain dev chain, as anvil and ganache run one
-  praline --data-dir mychain   the chain survives restarts
-  praline --fork-url URL       continue mainnet, or any other network, from its newest block
+  praline                      start one chain on three nodes, on ports 8545, 8546 and 8547
+  praline --nodes 1            start a single node, like anvil or ganache
+  praline --data-dir mychain   persist the chain across restarts
+  praline --fork-url URL       fork mainnet or another network at its latest block
 
 `praline --help` lists all commands and flags.";
 
@@ -117,11 +126,11 @@ pub(super) struct Cli {
 
 #[derive(Debug, Subcommand)]
 pub(super) enum Command {
-    /// Run one node of a cluster as a process of its own, always on disk
+    /// Run one node of a cluster as a separate process, with its data on disk
     Node(Box<NodeFlags>),
     /// Run a cluster whose nodes are browser tabs
     Browser(BrowserFlags),
-    /// Create ed25519 key pairs, the identities of nodes
+    /// Generate the ed25519 key pairs that identify nodes
     Keys(KeysFlags),
     /// Show the state of a cluster's nodes
     Status(StatusFlags),
@@ -143,11 +152,11 @@ pub(super) enum Command {
     Replay(ReplayFlags),
     /// Create the data directories of a cluster from a backup
     Restore(Box<RestoreFlags>),
-    /// Return the free space in the data directories of stopped nodes to the file system
+    /// Shrink the data directories of stopped nodes to free disk space
     Compact(super::compact::CompactFlags),
     /// Add, promote, remove and list the members of a running cluster
     Member(MemberFlags),
-    /// Send compiled contracts and their sources to a running cluster, which remembers them
+    /// Upload compiled contracts and their sources to a running cluster
     Publish(PublishFlags),
     /// Show the coverage that a cluster with `--coverage` has measured
     Coverage(CoverageFlags),
@@ -156,12 +165,19 @@ pub(super) enum Command {
     /// Create, list and revoke the tokens of a running cluster
     #[command(subcommand)]
     Token(TokenAction),
-    /// List and drop the snapshots that `evm_snapshot` has left
+    /// List and drop the snapshots that `evm_snapshot` has created
     #[command(subcommand)]
     Snapshot(SnapshotAction),
     /// List and stop instances in the background (`praline --detach`)
     #[command(subcommand)]
     Instances(InstancesAction),
+    /// Print a tab completion script for your shell
+    #[command(after_help = COMPLETIONS_EXAMPLES)]
+    Completions {
+        /// The shell to print the script for
+        #[arg(value_name = "SHELL")]
+        shell: clap_complete::Shell,
+    },
     /// Simulate whole clusters in virtual time, with the simulator beside this program
     #[command(hide = true)]
     Sim(SimFlags),
@@ -173,11 +189,11 @@ pub(super) enum Command {
 pub(super) struct RunFlags {
     #[command(flatten)]
     pub(super) config: ConfigFlag,
-    /// Number of nodes, instead of the config's members; 1: a plain dev chain
+    /// Number of nodes to start. This replaces the members in the config file; pass 1 for a single node
     #[arg(long, value_name = "N", env = "PRALINE_NODES", help_heading = "Cluster",
           value_parser = clap::value_parser!(u8).range(1..=15))]
     pub(super) nodes: Option<u8>,
-    /// RPC port of the first node; the others follow. 0: the system chooses [default: the config's, or 8545]
+    /// RPC port of the first node. The other nodes use the next ports. Pass 0 to pick free ports [default: from the config file, or 8545]
     #[arg(
         short,
         long,
@@ -186,7 +202,7 @@ pub(super) struct RunFlags {
         help_heading = "Cluster"
     )]
     pub(super) port: Option<u16>,
-    /// Start with the chain of a backup (`praline backup`)
+    /// Start from a backup that `praline backup` has written
     #[arg(
         long,
         value_name = "FILE",
@@ -195,7 +211,7 @@ pub(super) struct RunFlags {
         help_heading = "State"
     )]
     pub(super) restore: Option<PathBuf>,
-    /// Run in the background, print the name of the instance and return once it is ready
+    /// Run in the background. The command prints the name of the instance, and returns when the chain is ready
     #[arg(short = 'D', long, env = "PRALINE_DETACH", help_heading = "Process",
           value_parser = BoolishValueParser::new())]
     pub(super) detach: bool,
@@ -211,7 +227,7 @@ pub(super) struct RunFlags {
 pub(super) struct NodeFlags {
     #[command(flatten)]
     pub(super) config: ConfigFlag,
-    /// Name of the member [default: the first one with a free RPC port]
+    /// Name of the member to start [default: the first member whose RPC port is free]
     #[arg(
         short,
         long,
@@ -233,7 +249,7 @@ fn no_port(_: &str) -> Result<u16, String> {
 
 #[derive(Debug, Args)]
 pub(super) struct EmbeddingFlags {
-    /// Stop when standard input ends, for programs that start nodes
+    /// Stop when standard input closes. Use this flag when another program starts the node
     #[arg(long, env = "PRALINE_EXIT_WITH_STDIN", help_heading = "Process",
           value_parser = BoolishValueParser::new())]
     pub(super) exit_with_stdin: bool,
@@ -242,7 +258,11 @@ pub(super) struct EmbeddingFlags {
 /// Creates the parser. Environment variables are explained once, at the end of the help.
 pub(super) fn command() -> clap::Command {
     fn complete(command: clap::Command) -> clap::Command {
-        let command = command.mut_args(|arg| arg.hide_env(true));
+        let command = command.mut_args(|arg| match arg.get_long() {
+            // The spelling of cast and forge.
+            Some("url") => arg.hide_env(true).visible_alias("rpc-url"),
+            _ => arg.hide_env(true),
+        });
         if command.has_subcommands() {
             command.mut_subcommands(complete)
         } else {
@@ -273,7 +293,7 @@ pub(super) fn command_for(words: &[OsString]) -> clap::Command {
         }
         // Only `--help` shows defaults and details.
         let help = arg.get_help().map(ToString::to_string).unwrap_or_default();
-        let end = [" [", "; ", ": "]
+        let end = [" [", "; ", ": ", ". "]
             .iter()
             .filter_map(|separator| help.find(separator))
             .min();

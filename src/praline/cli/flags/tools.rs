@@ -33,10 +33,10 @@ pub(in crate::cli) struct BrowserFlags {
         help_heading = "Cluster"
     )]
     pub(in crate::cli) config: Option<PathBuf>,
-    /// Number of members that run here instead of in tabs, with RPC ports from 8545 on
+    /// Number of members that run in this process instead of in tabs. Their RPC ports start at 8545
     #[arg(long, value_name = "N", default_value_t = 0, help_heading = "Cluster")]
     pub(in crate::cli) native: u8,
-    /// The address at which page and relay listen. Others who can reach it can read the keys of the tabs
+    /// IP address on which the page and the relay listen. Anyone who can reach this address can read the keys of the tabs
     #[arg(
         long,
         value_name = "IP_ADDR",
@@ -45,7 +45,7 @@ pub(in crate::cli) struct BrowserFlags {
         help_heading = "Server"
     )]
     pub(in crate::cli) host: IpAddr,
-    /// The port of the page. Browsers keep the data of each port apart
+    /// The port of the page. Browsers store separate data for each port
     #[arg(
         short,
         long,
@@ -54,18 +54,18 @@ pub(in crate::cli) struct BrowserFlags {
         help_heading = "Server"
     )]
     pub(in crate::cli) port: u16,
-    /// The port of the relay [default: the config's, or 3000]
+    /// The port of the relay [default: from the config file, or 3000]
     #[arg(long, value_name = "PORT", help_heading = "Server")]
     pub(in crate::cli) relay_port: Option<u16>,
 }
 
 #[derive(Debug, Args)]
 pub(in crate::cli) struct KeysFlags {
-    /// Number of pairs
+    /// Number of key pairs
     #[arg(short = 'n', long, value_name = "NUM", default_value_t = 1,
           value_parser = clap::value_parser!(u16).range(1..=1000))]
     pub(in crate::cli) count: u16,
-    /// Write the secret key to a new file that only you can read, and print the public key alone
+    /// Write the secret key to a new file that only you can read, and print only the public key
     #[arg(short, long, value_name = "FILE", conflicts_with = "count")]
     pub(in crate::cli) out: Option<PathBuf>,
 }
@@ -74,7 +74,7 @@ pub(in crate::cli) struct KeysFlags {
 pub(in crate::cli) struct StatusFlags {
     #[command(flatten)]
     pub(in crate::cli) config: ConfigFlag,
-    /// URL of a node, instead of the config's members, for example http://127.0.0.1:9545
+    /// URL of a node to ask, for example http://127.0.0.1:9545 [default: the members in the config file]
     #[arg(
         short,
         long = "url",
@@ -87,7 +87,7 @@ pub(in crate::cli) struct StatusFlags {
 
 #[derive(Debug, Args)]
 pub(in crate::cli) struct TransferFlags {
-    /// The file: RLP blocks, one after the other
+    /// File of RLP-encoded blocks
     #[arg(value_name = "FILE")]
     pub(in crate::cli) file: PathBuf,
     #[command(flatten)]
@@ -108,16 +108,16 @@ pub(in crate::cli) struct CoverageFlags {
     /// Also write the coverage to this file, in lcov's format
     #[arg(long, value_name = "FILE")]
     pub(in crate::cli) lcov: Option<PathBuf>,
-    /// Exit with code 1 if less than this share of the lines has run, or may have
+    /// Exit with code 1 if line coverage is below this percentage, or could be because some lines cannot be measured
     #[arg(long, value_name = "PERCENT", value_parser = percent)]
     pub(in crate::cli) min: Option<f64>,
-    /// Sources beside the project's own [default: the node's `--coverage-include`]
+    /// Sources to include in addition to your project's contracts [default: the node's `--coverage-include`]
     #[arg(long, value_name = "KINDS", value_delimiter = ',', value_parser = INCLUDED)]
     pub(in crate::cli) include: Vec<String>,
     /// Sources to leave out, such as contracts/mocks [default: the node's `--exclude`]
     #[arg(long, value_name = "GLOB", value_delimiter = ',')]
     pub(in crate::cli) exclude: Vec<String>,
-    /// Begin at zero afterwards
+    /// Reset the counters after printing the report
     #[arg(long)]
     pub(in crate::cli) reset: bool,
     #[command(flatten)]
@@ -132,16 +132,16 @@ fn percent(text: &str) -> Result<f64, String> {
 
 #[derive(Debug, Args)]
 pub(in crate::cli) struct GasFlags {
-    /// An earlier report as JSON; exit with code 1 if a function's minimum, median or maximum has risen
+    /// Compare with an earlier JSON report, and exit with code 1 if a function's minimum, median or maximum has risen
     #[arg(long, value_name = "FILE")]
     pub(in crate::cli) compare: Option<PathBuf>,
-    /// The rise that `--compare` allows
+    /// Increase in gas that `--compare` allows
     #[arg(long, value_name = "PERCENT", value_parser = percent, requires = "compare")]
     pub(in crate::cli) tolerance: Option<f64>,
     /// Sources to leave out, such as contracts/mocks [default: the node's `--exclude`]
     #[arg(long, value_name = "GLOB", value_delimiter = ',')]
     pub(in crate::cli) exclude: Vec<String>,
-    /// Begin at zero afterwards
+    /// Reset the counters after printing the report
     #[arg(long)]
     pub(in crate::cli) reset: bool,
     #[command(flatten)]
@@ -152,12 +152,12 @@ pub(in crate::cli) struct GasFlags {
 pub(in crate::cli) enum TokenAction {
     /// Create a token and print it; it cannot be shown again
     Create {
-        /// Its name, for example that of a person or a job
+        /// Name of the token, for example the person or CI job that uses it
         name: String,
-        /// What its bearer may do: read, send signed transactions, use dev accounts and cheats, or change the cluster
+        /// What the token allows: read, send signed transactions, use dev accounts and cheats, or change the cluster
         #[arg(long, value_name = "ROLE", value_parser = Role::ALL.map(Role::name))]
         role: String,
-        /// The named chains that it reaches, and nothing else; `*` stands for any characters, as in 'pr-*'
+        /// Restrict the token to these named chains. `*` matches any characters, as in 'pr-*'
         #[arg(long, value_name = "NAMES", value_delimiter = ',')]
         only: Option<Vec<String>>,
         #[command(flatten)]
@@ -170,7 +170,7 @@ pub(in crate::cli) enum TokenAction {
     },
     /// Revoke a token, and close its connections
     Revoke {
-        /// Its name
+        /// Name of the token
         name: String,
         #[command(flatten)]
         node: OneNode,
@@ -184,9 +184,9 @@ pub(in crate::cli) enum SnapshotAction {
         #[command(flatten)]
         node: OneNode,
     },
-    /// Drop a snapshot without a revert
+    /// Drop a snapshot without reverting to it
     Drop {
-        /// Its id, such as 0x2a or 42
+        /// Id of the snapshot, such as 0x2a or 42
         id: alloy::primitives::U64,
         /// Drop all snapshots with a lower id instead
         #[arg(long)]
@@ -199,7 +199,7 @@ pub(in crate::cli) enum SnapshotAction {
 /// Names the running node.
 #[derive(Debug, Args)]
 pub(in crate::cli) struct OneNode {
-    /// A running node, by http:// or https://; URL/t/TOKEN sends a token
+    /// HTTP or HTTPS URL of a running node. Append /t/TOKEN to send a token, and /chain/NAME to select a chain
     #[arg(
         short,
         long,
@@ -214,25 +214,25 @@ pub(in crate::cli) struct OneNode {
 pub(in crate::cli) struct ExportFlags {
     #[command(flatten)]
     pub(in crate::cli) transfer: TransferFlags,
-    /// The first block [default: the one after the genesis block, or the first that is not pruned]
+    /// First block to export [default: the block after genesis, or the oldest block that is not pruned]
     #[arg(long, value_name = "NUMBER")]
     pub(in crate::cli) first: Option<u64>,
-    /// The last block [default: the head]
+    /// Last block to export [default: latest]
     #[arg(long, value_name = "NUMBER")]
     pub(in crate::cli) last: Option<u64>,
 }
 
 #[derive(Debug, Subcommand)]
 pub(in crate::cli) enum ForkAction {
-    /// Write a fork's fetched state to a file, from which `--fork-facts` starts the same fork, also offline
+    /// Write a fork's fetched state to a file. Pass the file to `--fork-facts` to start the same fork, even offline
     Export(ForkExportFlags),
-    /// Move a fork to a newer block of its network, and keep its changes; its own blocks and snapshots end
+    /// Move a fork to a newer block of its network. Praline keeps your state changes, and discards the fork's local blocks and snapshots
     Refresh(super::RefreshFlags),
 }
 
 #[derive(Debug, Args)]
 pub(in crate::cli) struct ForkExportFlags {
-    /// The file, which is replaced
+    /// File to write. An existing file is overwritten
     #[arg(value_name = "FILE")]
     pub(in crate::cli) file: PathBuf,
     #[command(flatten)]
@@ -243,13 +243,13 @@ pub(in crate::cli) struct ForkExportFlags {
 pub(in crate::cli) enum InstancesAction {
     /// List the running detached instances
     List,
-    /// Stop an instance, as SIGTERM does, and wait until it has ended
+    /// Stop an instance, as SIGTERM does, and wait until it has exited
     Stop(StopFlags),
 }
 
 #[derive(Debug, Args)]
 pub(in crate::cli) struct StopFlags {
-    /// Its name, as `--detach` printed it
+    /// Name of the instance, as `--detach` printed it
     #[arg(value_name = "NAME")]
     pub(in crate::cli) name: String,
 }
@@ -257,13 +257,13 @@ pub(in crate::cli) struct StopFlags {
 /// The flags that the simulator gets; it checks their values.
 #[derive(Debug, Args)]
 pub(in crate::cli) struct SimFlags {
-    /// The seed of everything random
+    /// Seed for all random choices
     #[arg(long, value_name = "NUM")]
     pub(in crate::cli) seed: Option<String>,
     /// Number of clients' operations and faults in a run
     #[arg(long, value_name = "NUM")]
     pub(in crate::cli) steps: Option<String>,
-    /// Number of seeds, one after the other
+    /// Number of consecutive seeds to run
     #[arg(short = 'n', long, value_name = "NUM")]
     pub(in crate::cli) count: Option<String>,
     /// Steps to execute, for example 1,4-7 [default: all]

@@ -37,7 +37,7 @@ fn an_unknown_name_is_refused_and_names_are_free() {
     let error = stop(dir.path(), "no_such", &printer).unwrap_err();
     assert_eq!(
         error.to_string(),
-        "no instance named `no_such` is running; `praline instances list` shows those that are"
+        "no instance named `no_such` is running; `praline instances list` shows the running instances"
     );
     let name = free_name(dir.path()).unwrap();
     assert_eq!(name.split('_').count(), 2, "{name}");
