@@ -28,7 +28,7 @@ use serde_json::Value;
 
 pub(super) const METHODS: &[Method] = methods![
     read own "cluster_decode" => decode;
-    names "cluster_artifactAt" => artifact_at;
+    names own "cluster_artifactAt" => artifact_at;
 ];
 
 /// The limit on the items of a call.
@@ -133,14 +133,19 @@ async fn decode(call: Call, items: Vec<Encoded>, block: Option<BlockId>) -> RpcR
     .await
 }
 
-/// Returns `{name, abi, storageLayout, sources}` of the code that an address runs; `null` if it is not known.
-async fn artifact_at(call: Call, address: Address, with_sources: Option<bool>) -> RpcResult {
+/// Returns the artifact of the code that an address runs after `block`; `null` if it is unknown.
+async fn artifact_at(
+    call: Call,
+    address: Address,
+    with_sources: Option<bool>,
+    block: Option<BlockId>,
+) -> RpcResult {
     with_facts(&call, None, |call| async move {
         let lookup = call.lookup();
         let call_gas = call.node.limits.call_gas.of(call.group());
         let read = call.run_on_view(move |view| {
             let project = lookup.project(view);
-            at(view, BlockId::latest(), call_gas, |evm| {
+            at(view, block.unwrap_or_default(), call_gas, |evm| {
                 let contract = Decoder::new(&project, evm).contract(address);
                 let write = |contract| decoded::artifact(contract, with_sources == Some(true));
                 Ok(contract.map_or_else(Json::null, write))

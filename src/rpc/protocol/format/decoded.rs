@@ -34,14 +34,20 @@ pub(crate) fn artifact(contract: &Compiled, with_sources: bool) -> Json {
         }
         let mut sources: Vec<_> = contract.source_texts().collect();
         sources.sort_by_key(|(path, _)| Some(*path) != contract.source.as_deref());
-        o.list("sources", |list| {
-            for (path, text) in sources {
-                Object::write(list.next(), |o| {
-                    o.text("path", path);
-                    o.text("text", text);
-                });
-            }
-        });
+        // Files without code still declare base contracts and types, on which the storage layout depends.
+        let bundle = contract.bundle().unwrap_or_default();
+        let mut imports: Vec<_> = bundle.sources().collect();
+        imports.retain(|(_, text)| sources.iter().all(|(_, other)| other != text));
+        for (key, files) in [("sources", sources), ("imports", imports)] {
+            o.list(key, |list| {
+                for (path, text) in files {
+                    Object::write(list.next(), |o| {
+                        o.text("path", path);
+                        o.text("text", text);
+                    });
+                }
+            });
+        }
     })
 }
 
