@@ -140,9 +140,9 @@ function finish() {
 }
 
 /** Describes the current service of the cluster for clients. */
-export function verdict() {
+export function verdict(namedChains = 0) {
   const { members, leader, blocked } = cluster;
-  if (via.isRevoked) return { title: 'The token was revoked', detail: 'Open the page with another one.', tone: 'bad' };
+  if (via.isRevoked) return { title: 'The token was revoked', detail: 'Open the explorer with a valid token.', tone: 'bad' };
   if (!members.length) return { title: 'Connecting to the cluster', detail: '' };
   const voters = members.filter((member) => member.voter);
   const sick = members.filter((member) => !isWell(member));
@@ -150,27 +150,27 @@ export function verdict() {
   const majority = Math.floor(voters.length / 2) + 1;
   if (place.branch) {
     const isGone = sick.length > 0;
-    const detail = isGone ? 'It was deleted, or its node is down. A branch does not outlive a restart.' : `A copy of the chain in the memory of ${members[0].name}.`;
+    const detail = isGone ? 'The branch was deleted, or its node is down. Branches do not survive a restart.' : `A copy of the chain in the memory of ${members[0].name}.`;
     return { title: `Branch ${place.branch}${isGone ? ' is gone' : ''}`, detail, tone: isGone ? 'bad' : undefined };
   }
   if (sick.length === members.length) {
-    return { title: members.length === 1 ? 'The node is down' : 'No node answers', detail: 'The page shows what was known, and goes on when one is back.', tone: 'bad' };
+    return { title: members.length === 1 ? 'The node is down' : 'No node answers', detail: 'You are seeing the last known state. The explorer reconnects when a node is back.', tone: 'bad' };
   }
   if (!cluster.term && sick.length) {
     const names = sick.map(({ name }) => name).join(' and ');
-    return { title: `Waiting for ${names}`, detail: 'A new cluster starts when all its members run. Later a majority is enough.', tone: 'warn' };
+    return { title: `Waiting for ${names}`, detail: 'A new cluster starts once all its members are running. After that, a majority is enough.', tone: 'warn' };
   }
   if (alive < majority) {
     return { title: 'No quorum', detail: 'Writes wait, then fail. Nothing is lost, and the chain resumes once a majority is back.', tone: 'bad' };
   }
-  if (!leader) return { title: 'Electing a leader', detail: 'Writes wait for it and are applied exactly once.', tone: 'warn' };
+  if (!leader) return { title: 'Electing a leader', detail: 'Writes wait for the new leader and are applied exactly once.', tone: 'warn' };
   if (blocked) return { title: 'Writes wait', detail: `${blocked[0].toUpperCase()}${blocked.slice(1)}.`, tone: 'warn' };
   if (members.length === 1) {
-    return { title: 'One node', detail: 'A plain dev chain. Start it with --nodes 3 to survive the loss of one.' };
+    return { title: 'One node', detail: 'To survive the loss of a node, start Praline with --nodes 3.' };
   }
   if (!sick.length) {
     const spare = voters.length - majority;
-    return { title: `${counted(members.length)} nodes, ${place.chain ? `chain ${place.chain}` : 'one chain'}`, detail: `Tolerates ${counted(spare).toLowerCase()} failure${spare === 1 ? '' : 's'}.` };
+    return { title: `${counted(members.length)} nodes, ${place.chain ? `chain ${place.chain}` : namedChains ? `${counted(namedChains + 1).toLowerCase()} chains` : 'one chain'}`, detail: `Tolerates ${counted(spare).toLowerCase()} failure${spare === 1 ? '' : 's'}.` };
   }
   const what = { cut: 'is isolated', paused: 'is paused', down: 'is down' };
   const names = sick.length === 1 ? `${sick[0].name} ${what[sick[0].state]}` : `${counted(sick.length)} nodes are unavailable`;
@@ -194,7 +194,7 @@ function keepJournal() {
   const { leader, term } = cluster;
   if (!leader) leaderless ??= performance.now();
   else if (before.size && before.get(leader.name) !== 'leader') {
-    const gap = leaderless ? ` after ${((performance.now() - leaderless) / 1000).toFixed(1)} s without one` : '';
+    const gap = leaderless ? ` after ${((performance.now() - leaderless) / 1000).toFixed(1)} s without a leader` : '';
     note(`${leader.name} elected leader in term ${term}${gap}`, 'good');
   }
   if (leader) leaderless = undefined;

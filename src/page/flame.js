@@ -31,7 +31,7 @@ const NAME_MAX = 80;
 const KINDS = {
   total: 'all gas, before any refund',
   intrinsic: 'the base price, input, access list and authorizations',
-  floor: 'added to reach the least price of the input',
+  floor: 'added to reach the minimum price of the calldata',
   call: 'call',
   delegatecall: 'delegate call',
   create: 'creation',
@@ -155,7 +155,7 @@ export function flameGraph(profile) {
       <p class="sum">${equation(profile)}</p>
       <div class="pointed">${details(state.pointed ?? state.current)}</div>
       <div class="flame" role="group" aria-label="Gas by function" .style=${`--rows: ${rows}`} @keydown=${press} @mouseleave=${() => set({ pointed: undefined })}>${[...drawn].map(button)}</div>
-      <p><small>Click or Enter zooms, the arrow keys move, Escape shows all. A function that the compiler has inlined counts for its caller.
-        ${profile.truncated && 'The graph has reached its limit: further calls count for their callers.'}</small></p>`;
+      <p><small>Click a bar or press Enter to zoom in, use the arrow keys to move, and press Escape to zoom out. The gas of an inlined function is included in its caller.
+        ${profile.truncated && 'The graph has reached its size limit, so further calls are included in their callers.'}</small></p>`;
   };
 }

@@ -32,7 +32,7 @@ export function findWallets() {
 async function findDoubt(provider) {
   const theirs = await provider.request({ method: 'eth_getBlockByNumber', params: ['latest', false] });
   const ours = theirs && (await call('eth_getBlockByNumber', theirs.number, false));
-  if (!ours || ours.hash !== theirs.hash) return 'The wallet is on another chain. Send nothing until you have selected this URL in it.';
+  if (!ours || ours.hash !== theirs.hash) return 'The wallet is on another chain. Select this URL in your wallet before you send a transaction.';
   if (place.chaos) return 'The wallet has these blocks, but may use another URL for them.';
   const { forkBlockNumber } = await call('cluster_settings');
   /** @type {{ name: string, from?: string, block: number }[]} */
@@ -64,7 +64,7 @@ const button = (name, provider) => html`<button class="plain" @click=${() => add
 function warning() {
   const { chainId, forkChainId } = /** @type {any} */ (chain.settings);
   return chainId === forkChainId && ![1337, 31337].includes(chainId) ? html`<p class="added"><em>This fork has its network's chain ID, so a wallet may stay on that network
-    and spend real money.</em> Give the fork its own with <code>--chain-id 31337</code>.</p>` : '';
+    and spend real money.</em> Give the fork a different chain ID with <code>--chain-id 31337</code>.</p>` : '';
 }
 
 /** A wallet cannot reach nodes that all run in tabs. */

@@ -66,7 +66,7 @@ function view({ tx, parts }) {
     <header class="subject">
       <p class="crumb">Run again ${txLink(tx.hash)}</p>
       <h1 class="deed">${deed(tx)}</h1>
-      <p class="quiet">Run executes it in block ${blockLink(tx.blockNumber)}, on the state that the transaction met, and changes nothing. Send makes it a new transaction${tx.to && html` to ${addressLink(tx.to)}`}.</p>
+      <p class="quiet">“Run” simulates the transaction at its original position in block ${blockLink(tx.blockNumber)}, without changing the chain. “Send” submits a new transaction${tx.to && html` to ${addressLink(tx.to)}`}.</p>
     </header>
     ${action(`again.${tx.hash}`, /** @type {any} */ ({
       kind: 'again',

@@ -68,6 +68,26 @@ test('the list has sizes and ends, and fits a phone', async () => {
   await page.setViewportSize({ width: 1280, height: 900 });
 });
 
+test('the home page lists the chains, and a hash is found on any chain that the viewer may read', async () => {
+  const [hash] = (await rpc(`${node}/chain/side`, 'eth_getBlockByNumber', '0x1', false)).transactions;
+  const search = async () => {
+    await page.getByLabel('Search').fill(hash);
+    await page.keyboard.press('Enter');
+  };
+  await page.goto(node);
+  await shows('h1', 'Three nodes, three chains');
+  await shows('.chains tr', /side\s*901/);
+  await search();
+  await page.waitForURL(`${node}/chain/side#/tx/${hash}`);
+  await page.goto(`${node}/chain/902#/tx/${hash}`);
+  await page.getByRole('link', { name: 'Open it there' }).click();
+  await shows('h1', 'ETH transfer');
+  const { token } = await rpc(node, 'cluster_createToken', { name: 'narrow', role: 'read', only: ['902'] });
+  await page.goto(`${node}/t/${token}/chain/902`);
+  await search();
+  await shows('.notice', 'No match');
+});
+
 test('a token stays in the URL, a branch belongs to its chain, and a wallet gets the shown chain', async () => {
   const { token } = await rpc(node, 'cluster_createToken', { name: 'team', role: 'cheat' });
   const side = `${node}/t/${token}/chain/side`;
@@ -99,6 +119,7 @@ test('a fork warns of its chain id, and a wallet that stays on the network is no
   t.after(() => page.goto('about:blank').finally(() => fork.stop()));
   await fork.until(/Listening on /g);
   await page.goto(url);
+  await shows('.fork', /fork of the network with chain ID 901 at block \d/);
   await shows('.added', /real money.*--chain-id/);
   for (const [used, outcome] of [[network, 'may be on another chain'], [network, 'is on another chain'], [url, 'The wallet has this chain']]) {
     walletUrl = used;

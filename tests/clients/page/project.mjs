@@ -10,13 +10,13 @@ const LIBRARY = 'lib/openzeppelin-contracts/';
 const read = (path) => readFileSync(new URL(path.replace(/^src\//, '').replace(`${LIBRARY}contracts`, '../../projects/node_modules/@openzeppelin/contracts'), import.meta.url), 'utf8');
 
 /** Artifacts as Foundry writes them, by name, each with the `build` that Foundry writes beside them. */
-export function compile(file = 'Sweets.sol') {
+export function compile(file = 'Sweets.sol', settings = {}) {
   const code = ['object', 'sourceMap'];
   const outputs = ['abi', 'metadata', 'storageLayout', ...code.flatMap((part) => [`evm.bytecode.${part}`, `evm.deployedBytecode.${part}`])];
   const input = {
     language: 'Solidity',
     sources: { [`src/${file}`]: { content: read(`src/${file}`) } },
-    settings: { evmVersion: 'cancun', outputSelection: { '*': { '*': outputs } } },
+    settings: { evmVersion: 'cancun', outputSelection: { '*': { '*': outputs } }, ...settings },
   };
   const { contracts, sources, errors = [] } = JSON.parse(solc.compile(JSON.stringify(input), { import: (path) => ({ contents: read(path) }) }));
   const wrong = errors.find(({ severity }) => severity === 'error');

@@ -150,7 +150,7 @@ test('the variables of a namespace (ERC-7201) have names', async () => {
   for (const [name, value] of [['_balances[Account 0]', /^12\.5 PTS$/], ['_initialized', /^1$/]]) {
     await page.getByLabel('variable or slot').fill(name);
     await page.getByRole('button', { name: 'Read' }).click();
-    await shows('output', value);
+    await shows('[aria-label=Result] td', value);
   }
 });
 

@@ -284,7 +284,7 @@ test('from another machine, the other members are asked by the same name', async
   const { token } = await rpc(hardhat.url, 'cluster_createToken', { name: 'direct', role: 'read' });
   const { page, open } = await visit(context, `http://${HOST}:${hardhat.port}/t/${token}`);
   await open('');
-  await page.locator('.tip .role', { hasText: /^log [\d,]+$/ }).nth(2).waitFor();
+  await page.locator('.tip .role', { hasText: /^Raft log entry [\d,]+$/ }).nth(2).waitFor();
 });
 
 /** @param {number} port of the node */
@@ -315,7 +315,7 @@ test('behind the manual’s proxy with a token, and with Hardhat’s artifacts',
   const url = `https://${HOST}:${front}/t/${token}`;
   const { page, open } = await tour(context, hardhat, url);
   await open(`tx/${hardhat.hashes.route}`);
-  await shows(page, '.hint', 'storageLayout');
+  await shows(page, '.changes tr', /coins\[Account 1\]\s*0\s*249_250_000/);
   await open(`tx/${hardhat.hashes.tooSmall}`);
   await shows(page, 'figure .here', 'revert TooSmall');
 

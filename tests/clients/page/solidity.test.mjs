@@ -1,9 +1,9 @@
-// What the page reads from Solidity's text: tokens, and the layout of namespaces, which must be the compiler's.
+// What the page reads from Solidity's text: tokens, and storage layouts, which must be the compiler's.
 
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import solc from 'solc';
-import { withNamespaces } from '../../../src/page/namespaces.js';
+import { layoutOf } from '../../../src/page/storage/layout.js';
 import { linesOf } from '../../../src/page/solidity.js';
 
 /** The example of ERC-7201. */
@@ -50,7 +50,7 @@ test('a namespace is laid out as the compiler lays out its struct', () => {
     while (inner.value) inner = types[inner.value];
     return [label, BigInt(slot) - root, offset, Number(types[type].numberOfBytes), shapeOf(types, inner.members ?? [])];
   });
-  const read = withNamespaces(null, [{ text }]);
+  const read = layoutOf({ sources: [{ text }] });
   assert.deepEqual(shapeOf(read.types, read.storage, ROOT), shapeOf(compiled.types, compiled.types[compiled.storage[0].type].members));
 });
 
@@ -60,11 +60,47 @@ test('nothing after a member of unknown size is named, and a taken name gets tha
     const text = `library A { struct Twice { bool a; } } library B { struct Twice { uint a; uint b; } } struct Loop { Loop again; }
       ${NOTE}
       struct S { uint total; mapping(uint => Unknown) map; ${unknown} x; uint y; }`;
-    assert.deepEqual(withNamespaces(layout, [{ text }]).storage.map(({ label }) => label), ['total', 'S.total', 'map'], unknown);
+    assert.deepEqual(layoutOf({ storageLayout: layout, sources: [{ text }] }).storage.map(({ label }) => label), ['total', 'S.total', 'map'], unknown);
   }
 });
 
 test('a constant names its slot', () => {
   const slot = `0x${ROOT.toString(16)}`;
-  assert.deepEqual([...withNamespaces(null, [{ text: `bytes32 private constant GUARD =\n ${slot};` }]).constants], [[slot, 'GUARD']]);
+  assert.deepEqual([...layoutOf({ sources: [{ text: `bytes32 private constant GUARD =\n ${slot};` }] }).constants], [[ROOT, 'GUARD']]);
+});
+
+test('a layout that is derived from the sources is the compiler’s', () => {
+  const sources = [
+    { path: 'src/Main.sol', text: `import {Main as Base, Root} from "../lib/Main.sol";
+      uint constant ROWS = 2;
+      abstract contract Left is Root { uint8 left; modifier only() { _; } function count() external view virtual returns (uint8); }
+      contract Main is Root("}; is"), Left, Base layout at 0x10 + ROWS {
+        event Said(uint a); error Refused(); using {half} for uint;
+        uint8 public override(Left) count = 1; uint immutable born = 1; uint transient lock;
+        Tree tree; Pair pair = Pair({a: 1}); uint[50 - ROWS * 2] private __gap; address payable[] payees; bool error;
+        receive() external payable { assembly { sstore(0, 1) } }
+      }
+      function half(uint a) pure returns (uint) { return a / 2; }` },
+    { path: 'lib/Main.sol', text: `contract Root { struct Pair { uint a; } struct Tree { Tree[] leaves; mapping(uint => Tree) more; } bool root; constructor(string memory) {} }
+      abstract contract Main is Root { uint16 base; }` },
+  ];
+  const input = { language: 'Solidity', sources: Object.fromEntries(sources.map(({ path, text }) => [path, { content: text }])), settings: { outputSelection: { '*': { '*': ['storageLayout'] } } } };
+  const { contracts, errors } = JSON.parse(solc.compile(JSON.stringify(input)));
+  assert.ok(contracts, JSON.stringify(errors));
+  const shapeOf = ({ storage, types }) => storage.map(({ label, slot, offset, type }) => [label, slot, offset, Number(types[type].numberOfBytes)]);
+  const derived = layoutOf({ name: 'Main', sources });
+  assert.deepEqual(shapeOf(derived), shapeOf(contracts['src/Main.sol'].Main.storageLayout));
+  assert.ok(derived.isComplete);
+});
+
+test('a derived layout stops where it would have to guess', () => {
+  for (const [text, labels] of [
+    ['contract A is Missing { uint a; }', []],
+    ['contract A layout at 2**200 { uint a; }', []],
+    ['contract A { uint a; function () external hook; uint b; }', ['a']],
+    ['contract A { uint a; uint[8 / 2] list; uint b; }', ['a']],
+  ]) {
+    const { storage, isComplete } = layoutOf({ name: 'A', sources: [{ text }] });
+    assert.deepEqual([storage.map(({ label }) => label), isComplete], [labels, false], text);
+  }
 });

@@ -66,7 +66,8 @@ export async function makeTraffic(target, rounds = 8) {
   await node.request({ method: 'evm_setAutomine', params: [true] });
 
   const swap = await write(3, router, 'fill', [{ tokenIn: cocoa.address, amountIn: parseEther('64'), minimum: 0n, to: dave }]);
-  return { artifacts, cocoa, evil, pool, swap: swap.transactionHash, reverted: reverted?.transactionHash };
+  const fill = async (order) => (await write(1, router, 'fill', [order], { gas: 500_000n })).transactionHash;
+  return { artifacts, cocoa, evil, pool, fill, swap: swap.transactionHash, reverted: reverted?.transactionHash };
 }
 
 if (process.argv[1] === new URL(import.meta.url).pathname) {

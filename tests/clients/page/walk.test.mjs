@@ -87,19 +87,20 @@ test('a call that was not sent shows what it would do', async () => {
 test('variables are read as they were at any block, and events by their kind', async () => {
   await open(`address/${traffic.cocoa.address}/storage`);
   const { blockNumber } = await rpc(NODE, 'eth_getTransactionReceipt', traffic.swap);
+  const { blockNumber: deployedAt } = await rpc(NODE, 'eth_getTransactionReceipt', (await rpc(NODE, 'ots_getContractCreator', traffic.cocoa.address)).hash);
   const storage = form('at block');
   for (const [place, block, value] of [
     ['totalSupply', 'latest', '1,000,000 COCOA'],
     ['symbol', 'latest', 'COCOA'],
-    [`balanceOf[${BOB}]`, '1', '0'],
+    [`balanceOf[${BOB}]`, String(Number(deployedAt)), /^0 COCOA$/],
     [`allowance[${BOB}][${traffic.pool.address}]`, String(Number(blockNumber)), 'max'],
-    ['balanceOf', 'latest', 'balanceOf is a mapping: add a key'],
+    ['balanceOf', 'latest', /[1-9] entries found/],
     ['sweetness', 'latest', 'there is no variable sweetness'],
   ]) {
     await storage.locator('input').nth(0).fill(place);
     await storage.locator('input').nth(1).fill(block);
     await button('Read', storage).click();
-    await storage.locator('output', { hasText: value }).waitFor();
+    await page.locator('[aria-label=Result] td, .trouble', { hasText: value }).waitFor();
   }
   await page.getByRole('link', { name: 'Events' }).click();
   const events = page.locator('.dated li');
