@@ -1,6 +1,6 @@
 // Takes the pictures of the page that stand in README.md, light and dark:
 //
-//   node scripts/pictures.mjs            .github/page-light.webp and page-dark.webp
+//   node scripts/pictures.mjs            .github/page-THEME.webp, the home page, and failure-THEME.webp, a failed transaction
 //   node scripts/pictures.mjs FOLDER     every screen instead, in both themes and on a phone, to look at after a change
 //
 // Needs target/debug/praline (or PRALINE), `npm ci` in tests/clients and a Chromium. Fonts are those of the machine: Debian's
@@ -55,23 +55,28 @@ if (target) {
   await page.screenshot({ path: join(target, 'first-start.png') });
 }
 for (const rounds of [12, 17, 22]) await makeTraffic(node, rounds);
-const { swap, cocoa, reverted } = await makeTraffic(node, 5);
+const { swap, cocoa, reverted, fill } = await makeTraffic(node, 5);
 if (target) {
-  const screens = { chain: '', block: 'block/9', transaction: `tx/${swap}`, reverted: `tx/${reverted}`, contract: `address/${cocoa.address}`, account: 'address/0x70997970c51812dc3a010c7d01b50e0d17dc79c8', accounts: 'accounts', contracts: 'contracts', time: 'time', faults: 'faults' };
+  const screens = { chain: '', block: 'block/9', transaction: `tx/${swap}`, reverted: `tx/${reverted}`, contract: `address/${cocoa.address}`, storage: `address/${cocoa.address}/storage`, account: 'address/0x70997970c51812dc3a010c7d01b50e0d17dc79c8', accounts: 'accounts', contracts: 'contracts', time: 'time', faults: 'faults' };
   for (const [name, path] of Object.entries(screens)) {
     for (const theme of ['light', 'dark']) {
       await show(path, theme, 1280, 900);
       await page.screenshot({ path: join(target, `${name}-${theme}.png`), fullPage: true });
+      await show(path, theme, 390, 844);
+      await page.screenshot({ path: join(target, `${name}-${theme}-phone.png`), fullPage: true });
     }
-    await show(path, 'light', 390, 844);
-    await page.screenshot({ path: join(target, `${name}-phone.png`), fullPage: true });
   }
 } else {
-  for (const theme of ['light', 'dark']) {
-    await show('', theme, 1200, 700);
-    const picture = await webp();
-    if (picture.length > BYTES_MAX) throw new Error(`page-${theme}.webp has ${picture.length} bytes; ${BYTES_MAX} are the most`);
-    writeFileSync(join(root, `.github/page-${theme}.webp`), picture);
+  // The router passes an order on to a token, which refuses it.
+  const to = '0x70997970c51812dc3a010c7d01b50e0d17dc79c8';
+  const failed = await fill({ tokenIn: cocoa.address, amountIn: 250_000n * 10n ** 18n, minimum: 0n, to });
+  for (const [name, path] of [['page', ''], ['failure', `tx/${failed}`]]) {
+    for (const theme of ['light', 'dark']) {
+      await show(path, theme, 1200, 682);
+      const picture = await webp();
+      if (picture.length > BYTES_MAX) throw new Error(`${name}-${theme}.webp has ${picture.length} bytes; ${BYTES_MAX} are the most`);
+      writeFileSync(join(root, `.github/${name}-${theme}.webp`), picture);
+    }
   }
 }
 await browser.close();
