@@ -16,7 +16,13 @@ pub(crate) fn stack_at_revert<'a>(contract: &'a Compiled, frame: &Frame) -> Opti
             .as_ref()
             .map(|(position, inner)| (*position, inner.end == End::Success)),
     );
-    let walk = Walk::follow((program, marks), entry, frame.path(frame.position), &calls);
+    let walk = Walk::follow(
+        (program, marks),
+        entry,
+        frame.path(frame.position),
+        &calls,
+        None,
+    );
     let mut stack: Vec<Span<'a>> = Vec::new();
     for (step, is_certain) in walk.stack_at(&reasons(&frame.output, contract, program))? {
         let Some(mut span) = span_of(contract, program, step) else {

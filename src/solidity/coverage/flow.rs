@@ -29,6 +29,8 @@ pub(crate) struct Flow {
     /// The names and texts of the constants that are strings.
     pub(super) texts: Vec<(String, String)>,
     pub(super) has_assembly: bool,
+    /// Whether a state variable or a field has the type of a function.
+    pub(super) stores_functions: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -98,6 +100,10 @@ pub(super) struct Node {
     pub(super) local_calls: Vec<Vec<usize>>,
     /// The sides of a `try`.
     pub(super) clauses: Vec<usize>,
+    /// Whether it is a side of `?:`, which runs before its statement finishes.
+    pub(super) is_operand: bool,
+    /// Whether it is the side of an `if` or a `?:` to which the IR pipeline jumps: the last one with a text.
+    pub(super) is_jumped_to: bool,
     /// What it reverts with, if its text tells.
     pub(super) reason: Option<Reason>,
 }
@@ -116,6 +122,8 @@ pub(super) enum Reason {
     /// The selector that assembly has written.
     Selector(Selector),
     Assertion,
+    /// No data at all, which many other failures have too.
+    Silent,
 }
 
 /// A name that may be that of a function or a modifier.

@@ -1,22 +1,25 @@
 //! Finds the instructions of a code that show where in the source a run is.
 
-use super::{File, flow::Kind, program::Program};
+use super::{
+    File,
+    flow::Kind,
+    gates::Gate,
+    program::Program,
+    witness::{Code, Witnesses},
+};
 use crate::code_map::{Mapped, mapped};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use std::{
-    collections::HashMap,
-    ops::{Range, RangeInclusive},
-};
+use std::{collections::HashMap, ops::RangeInclusive};
 
 const POP: u8 = 0x50;
-const JUMP: u8 = 0x56;
-const JUMPI: u8 = 0x57;
-const JUMPDEST: u8 = 0x5b;
+pub(super) const JUMP: u8 = 0x56;
+pub(super) const JUMPI: u8 = 0x57;
+pub(super) const JUMPDEST: u8 = 0x5b;
 const PUSH0: u8 = 0x5f;
 const DUP1: u8 = 0x80;
 const SWAP16: u8 = 0x9f;
-const REVERT: u8 = 0xfd;
+pub(super) const REVERT: u8 = 0xfd;
 /// `CREATE`, `CALL`, `DELEGATECALL`, `CREATE2` and `STATICCALL`.
 const CALLS: [u8; 5] = [0xf0, 0xf1, 0xf4, 0xf5, 0xfa];
 /// The opcodes without operands whose result is the same throughout a frame, from `ADDRESS` to `BLOBBASEFEE`.
@@ -70,7 +73,7 @@ impl Build {
 
     /// Returns whether the span of an instruction can be believed. The optimizers move and merge those that only
     /// arrange the stack; the IR pipeline also repeats constants where they are used, and shares the ends of reverts.
-    fn believes(self, opcode: u8) -> bool {
+    pub(super) fn believes(self, opcode: u8) -> bool {
         match self {
             Self::Plain => opcode != JUMPDEST,
             Self::Optimized => !matches!(opcode, JUMPDEST | POP | DUP1..=SWAP16),
@@ -92,8 +95,8 @@ pub(super) enum Sign {
         shape: usize,
         /// Whether its span is that of a whole `require` or `assert`, not that of an argument.
         is_check: bool,
-        /// Whether it is a conditional jump, which shows the step only if it is taken.
-        is_jump: bool,
+        /// For a conditional jump that leads to the step, whether it does so by being taken.
+        if_taken: Option<bool>,
     },
     /// A function begins here, if a call has jumped here.
     Entry(usize),
@@ -105,8 +108,8 @@ pub(super) enum Sign {
     Return,
     /// It pushes a jump target for later, such as the address to which a function returns.
     Keep(u32),
-    /// It pushes a jump target, which `is_foreign` if it belongs to another statement: the optimizer has merged blocks.
-    Push { target: u32, is_foreign: bool },
+    /// It pushes a jump target for the step `from`. If the step `to` there cannot follow, the optimizer has merged blocks.
+    Push { target: u32, from: usize, to: usize },
 }
 
 /// The signs of a code.
@@ -117,14 +120,17 @@ pub(super) struct Marks {
     signs: Vec<(u32, Sign)>,
     /// For each step, whether any instruction shows it.
     pub(super) is_marked: Vec<bool>,
+    pub(super) witnesses: Witnesses,
+    /// The blocks that revert for several statements, and have the spans of just one; in order.
+    pub(super) shared_reverts: Vec<u32>,
 }
 
 /// An instruction with the innermost step around its span.
-struct Placed {
-    instruction: Mapped,
-    step: Option<usize>,
+pub(super) struct Placed {
+    pub(super) instruction: Mapped,
+    pub(super) step: Option<usize>,
     /// Whether the span is the whole step, perhaps without its semicolon.
-    is_whole: bool,
+    pub(super) is_whole: bool,
 }
 
 impl Placed {
@@ -139,7 +145,7 @@ impl Placed {
     }
 
     /// Returns the function that may begin with it.
-    fn entry(&self, program: &Program) -> Option<usize> {
+    pub(super) fn entry(&self, program: &Program) -> Option<usize> {
         let is_entry = self.instruction.opcode == JUMPDEST
             && self.is_whole
             && self.inner_step(program).is_none();
@@ -149,8 +155,8 @@ impl Placed {
 
 impl Marks {
     pub(super) fn new(
-        code: &[u8],
-        map: &str,
+        (code, map): (&[u8], &str),
+        is_creation: bool,
         build: Build,
         files: &[File],
         program: &Program,
@@ -176,16 +182,26 @@ impl Marks {
             }
         };
         let placed: Vec<_> = mapped(code, map).map(place).collect();
-        let mut marks = Self {
+        let code = Code {
+            all: &placed,
+            program,
             build,
+        };
+        let gates = code.gates();
+        let mut marks = Self {
+            witnesses: Witnesses::new(&code, &gates, is_creation),
+            build,
+            shared_reverts: code.shared_reverts(),
             signs: Vec::new(),
             is_marked: vec![false; program.steps.len()],
         };
-        marks.read(&placed, program);
+        marks.read(&code, &gates);
         marks
     }
 
-    fn read(&mut self, all: &[Placed], program: &Program) {
+    fn read(&mut self, code: &Code<'_>, gates: &[Gate]) {
+        let Code { all, program, .. } = *code;
+        let mut gates = gates.iter().peekable();
         let mut shapes = HashMap::new();
         // The last sign of a step since the last place where a jump can begin or end.
         let mut last = None;
@@ -195,39 +211,35 @@ impl Marks {
             if let Some(unit) = placed.entry(program) {
                 self.signs.push((pc, Sign::Entry(unit)));
             }
-            // `if (…) break;` becomes one conditional jump, and only the push of its target has the span of `break`.
-            let target = index.checked_sub(1).map(|before| &all[before]);
-            let target = target.filter(|target| {
-                opcode == JUMPI
-                    && self.build != Build::Ir
-                    && target.is_push()
-                    && target.step != placed.step
-            });
-            let own = Some(placed).filter(|_| {
-                self.build.believes(opcode) && !(placed.is_push() && next == Some(JUMPI))
-            });
-            for (shown, is_jump) in [(own, false), (target, true)] {
-                let Some((shown, step)) =
-                    shown.and_then(|shown| Some((shown, shown.inner_step(program)?)))
-                else {
-                    continue;
-                };
-                let is_check = shown.is_whole && program.steps[step].kind == Kind::Check;
+            let mut show = |step: usize, is_check, if_taken| {
+                let count = shapes.len();
+                let shape = *shapes
+                    .entry((&placed.instruction.span, opcode, step))
+                    .or_insert(count);
+                self.signs.push((
+                    pc,
+                    Sign::Step {
+                        step,
+                        shape,
+                        is_check,
+                        if_taken,
+                    },
+                ));
+                self.is_marked[step] = true;
+            };
+            let is_believed =
+                code.build.believes(opcode) && !(placed.is_push() && next == Some(JUMPI));
+            if let Some(step) = placed.inner_step(program).filter(|_| is_believed) {
+                let is_check = placed.is_whole && program.steps[step].kind == Kind::Check;
                 if last.replace((step, is_check)) != Some((step, is_check)) {
-                    let count = shapes.len();
-                    let shape = *shapes
-                        .entry((&shown.instruction.span, opcode))
-                        .or_insert(count);
-                    self.signs.push((
-                        pc,
-                        Sign::Step {
-                            step,
-                            shape,
-                            is_check,
-                            is_jump,
-                        },
-                    ));
-                    self.is_marked[step] = true;
+                    show(step, is_check, None);
+                }
+            }
+            while let Some(gate) = gates.next_if(|gate| gate.index == index) {
+                // The end of the frame tells the side of a check.
+                let fork = program.steps[gate.step].parent;
+                if fork.is_some_and(|fork| program.steps[fork].kind != Kind::Check) {
+                    show(gate.step, false, Some(gate.is_taken));
                 }
             }
             let attempt = placed
@@ -235,7 +247,7 @@ impl Marks {
                 .filter(|step| CALLS.contains(&opcode) && !program.steps[*step].clauses.is_empty());
             self.signs
                 .extend(attempt.map(|step| (pc, Sign::Attempt(step))));
-            self.read_jumps(placed, next, all, program);
+            self.read_jumps(code, index, next);
             if matches!(opcode, JUMP | JUMPI | JUMPDEST) {
                 last = None;
             }
@@ -243,38 +255,27 @@ impl Marks {
     }
 
     /// Adds the signs of an instruction that jumps, or pushes a jump's target.
-    fn read_jumps(&mut self, placed: &Placed, next: Option<u8>, all: &[Placed], program: &Program) {
+    fn read_jumps(&mut self, code: &Code<'_>, index: usize, next: Option<u8>) {
+        let placed = &code.all[index];
         let Mapped {
-            pc,
-            opcode,
-            pushed,
-            jump,
-            ..
+            pc, opcode, jump, ..
         } = placed.instruction;
         match (opcode, jump) {
             (JUMP, b'i') => self.signs.push((pc, Sign::Call)),
             (JUMP, b'o') => self.signs.push((pc, Sign::Return)),
             _ => {}
         }
-        let index = pushed.and_then(|pushed| {
-            all.binary_search_by_key(&pushed, |placed| placed.instruction.pc)
-                .ok()
-        });
-        let Some(to) = index
-            .map(|index| &all[index])
-            .filter(|to| to.instruction.opcode == JUMPDEST)
-        else {
+        let Some(to) = code.pushed_by(index).map(|index| &code.all[index]) else {
             return;
         };
         let target = to.instruction.pc;
         if !matches!(next, Some(JUMP | JUMPI)) {
             self.signs.push((pc, Sign::Keep(target)));
         }
-        if self.build == Build::Optimized {
-            let spans = [placed, to].map(|end| end.step.and(end.instruction.span.as_ref()));
-            let is_foreign = to.entry(program).is_none()
-                && matches!(spans, [Some(from), Some(to)] if !overlap(from, to));
-            self.signs.push((pc, Sign::Push { target, is_foreign }));
+        if self.build == Build::Optimized
+            && let (Some(from), Some(to)) = (placed.step, to.inner_step(code.program))
+        {
+            self.signs.push((pc, Sign::Push { target, from, to }));
         }
     }
 
@@ -286,10 +287,13 @@ impl Marks {
         let first = self.signs.partition_point(|(pc, _)| pc < pcs.start());
         let signs = (first..).zip(&self.signs[first..]);
         let signs = signs.map(|(index, (pc, sign))| (index, *pc, *sign));
-        signs.take_while(|(_, pc, _)| pc <= pcs.end())
+        let signs = signs.take_while(|(_, pc, _)| pc <= pcs.end());
+        signs.filter(|(_, pc, sign)| match sign {
+            Sign::Step {
+                if_taken: Some(is_taken),
+                ..
+            } => *is_taken == (pc == pcs.end()),
+            _ => true,
+        })
     }
-}
-
-fn overlap((first, a): &(u32, Range<usize>), (second, b): &(u32, Range<usize>)) -> bool {
-    first == second && a.start < b.end && b.start < a.end
 }

@@ -5,24 +5,30 @@
 //! names → program  a contract's sources → one graph         walk    a frame → passes through functions and loops
 //! route            a pass → the statements that it ran      report  the sums → files, lines and lcov
 //! failure          a walk → the statement that reverted     gaps    a project → its files, and what they lack
+//! gates, witness   a code → what a statement must run       proof   a frame → the statements that it may have run
 //! ```
 //!
-//! *Invariant.* A frame is judged once, by its own code and path. What it may have run is noted as undecided, so the
-//! sums need no build, and do not depend on the order of additions.
+//! *Invariants.* A step is missed only if the [`proof`] has ruled it out in every frame. The [`walk`] uses heuristics, so
+//! it only counts: what it discards or fails to find stays undecided, and so does a count that the proof contradicts.
+//!
+//! A frame is judged once, by its own code and path. So the sums need no build, and do not depend on the order of additions.
 
 mod failure;
 mod flow;
 mod gaps;
+mod gates;
 mod lcov;
 mod marks;
 mod names;
 mod parse;
 mod program;
+mod proof;
 mod report;
 mod route;
 #[cfg(test)]
 mod tests;
 mod walk;
+mod witness;
 
 pub use report::{
     BranchCoverage, CoverageReport, FileCoverage, FunctionCoverage, LineCoverage, StatementCoverage,
@@ -46,6 +52,7 @@ use flow::Reason;
 use marks::{Build, Marks};
 use praline_chain::evm::trace::paths::{Frame, Position};
 use program::Program;
+use proof::{Proof, Record, Verdict};
 use serde::{Deserialize, Serialize};
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
@@ -219,7 +226,13 @@ fn marked(contract: &Compiled, is_creation: bool) -> Option<(&Program, &Marks)> 
         let code = contract.template(is_creation);
         let guess = || Build::of_code(code, map, CodeMap::new(code, map, sources).is_from_ir);
         let build = derived.build.unwrap_or_else(guess);
-        Some(Marks::new(code, map, build, &derived.files, program))
+        Some(Marks::new(
+            (code, map),
+            is_creation,
+            build,
+            &derived.files,
+            program,
+        ))
     });
     Some((program, marks.as_ref()?))
 }
@@ -280,24 +293,7 @@ impl Coverage {
                 .filter(|file| file.id.is_none())
                 .map(|file| file.hash),
         );
-        // It may only have passed on the revert data of its last call.
-        let has_own_data = calls
-            .last()
-            .is_none_or(|(_, last)| last.revert_data != frame.revert_data);
-        let outcome = if frame.has_succeeded {
-            Outcome::Success
-        } else if has_own_data && !frame.revert_data.is_empty() {
-            Outcome::Reverted(reasons(&frame.revert_data, contract, program))
-        } else {
-            Outcome::Failure
-        };
-        let calls: Vec<_> = calls
-            .iter()
-            .map(|(position, inner)| (*position, inner.has_succeeded))
-            .collect();
-        let entry = program.entry_of(contract, is_creation, &frame.input);
-        let counts =
-            Walk::follow((program, marks), entry, frame.stretches(), &calls).count(&outcome);
+        let counts = judge((program, marks), contract, frame, calls);
         self.builds.insert(marks.build);
         for (file, offset) in derived.files.iter().zip(&program.offsets) {
             let mut own = counts
@@ -388,6 +384,60 @@ impl CoverageReport {
         };
         listed.map(|file| file.source.text.clone()).or_else(older)
     }
+}
+
+/// Returns how often each step ran in a frame: zero if that is undecided, and nothing if the step is ruled out.
+fn judge(
+    marked: (&Program, &Marks),
+    contract: &Compiled,
+    frame: &Frame,
+    calls: &[(Position, &Frame)],
+) -> BTreeMap<usize, u64> {
+    // It may only have passed on the revert data of its last call.
+    let has_own_data = calls
+        .last()
+        .is_none_or(|(_, last)| last.revert_data != frame.revert_data);
+    let calls: Vec<_> = calls
+        .iter()
+        .map(|(position, inner)| (*position, inner.has_succeeded))
+        .collect();
+    let reasons = reasons(&frame.revert_data, contract, marked.0);
+    let entry = marked
+        .0
+        .entry_of(contract, frame.address.is_none(), &frame.input);
+    let record = Record {
+        frame,
+        entry,
+        calls: &calls,
+        reasons: &reasons,
+        has_own_data,
+    };
+    let Verdict {
+        explained,
+        possible,
+    } = Proof::verdict(marked, &record);
+    let outcome = if frame.has_succeeded {
+        Outcome::Success
+    } else if has_own_data && !frame.revert_data.is_empty() {
+        Outcome::Reverted(reasons)
+    } else {
+        Outcome::Failure
+    };
+    let stretches = (frame.stretches())
+        .filter(|pcs| marked.1.shared_reverts.binary_search(pcs.start()).is_err());
+    let mut counts =
+        Walk::follow(marked, entry, stretches, &calls, Some(&explained)).count(&outcome);
+    // Where the two disagree, neither is believed.
+    for (_, count) in counts
+        .iter_mut()
+        .filter(|(step, _)| !explained.contains(step))
+    {
+        *count = 0;
+    }
+    for step in possible {
+        counts.entry(step).or_default();
+    }
+    counts
 }
 
 /// Returns the units of the reasons that revert data may have, the most telling one first.

@@ -198,7 +198,6 @@ impl<'a> Names<'a> {
             is_certain: is_certain && found.len() == 1,
             is_value: call.arguments.is_none(),
             units: found.iter().map(|declared| declared.unit).collect(),
-            ..Target::default()
         }
     }
 

@@ -48,7 +48,13 @@ impl Flow {
             syntax,
             ..Parser::default()
         };
-        parser.declare(all);
+        parser.declare(all.clone());
+        let mut types =
+            all.filter(|at| parser.word(*at) == "function" && parser.word(at + 1) == "(");
+        parser.flow.stores_functions = types.any(|at| {
+            let around = parser.flow.node_at(&parser.bytes(&(at..at + 1)));
+            around.is_none_or(|node| parser.flow.nodes[node].kind == Kind::Initializer)
+        });
         parser.flow
     }
 }
@@ -85,6 +91,8 @@ impl<'a> Parser<'a> {
             calls: Vec::new(),
             local_calls: Vec::new(),
             clauses: Vec::new(),
+            is_operand: false,
+            is_jumped_to: false,
             reason: None,
         });
         self.open.push(index);

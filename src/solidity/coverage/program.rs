@@ -23,6 +23,12 @@ pub(super) struct Step {
     pub(super) calls: Vec<Target>,
     /// The sides of a `try`.
     pub(super) clauses: Vec<usize>,
+    /// The sides of each of its forks.
+    pub(super) forks: Vec<Vec<usize>>,
+    /// Whether it is a side of `?:`.
+    pub(super) is_operand: bool,
+    /// The offset after its last byte, if it is a side to which the IR pipeline jumps.
+    pub(super) jump_end: Option<usize>,
     /// Whether the revert data shows it.
     pub(super) has_reason: bool,
 }
@@ -38,8 +44,6 @@ impl Step {
 #[derive(Debug, Default)]
 pub(super) struct Target {
     pub(super) units: Vec<usize>,
-    /// Those that lead to another one. They may have run if that one was observed.
-    pub(super) wrappers: Vec<usize>,
     /// Whether its step always runs the one unit.
     pub(super) is_certain: bool,
     /// Whether the function is only used as a value.
@@ -64,6 +68,10 @@ pub(super) struct Program {
     distances: HashMap<usize, HashMap<usize, u8>>,
     /// The units that run without a call by name: operators, and functions that are used as values.
     pub(super) unnamed: Vec<usize>,
+    /// Whether a frame can call a function that an earlier frame has stored.
+    pub(super) stores_functions: bool,
+    /// Whether any statement can end a frame with success.
+    pub(super) has_endings: bool,
     /// Whether the contract and all its bases are among the sources.
     pub(super) is_whole: bool,
 }
@@ -83,6 +91,8 @@ impl Program {
             program.add_file(file, number, &names);
         }
         program.add_reasons(files);
+        program.has_endings = program.steps.iter().any(|step| step.kind == Kind::Ending);
+        program.stores_functions = files.iter().any(|file| file.source.flow().stores_functions);
         let operators = names.operators();
         let values = program.steps.iter().flat_map(|step| &step.calls);
         let values = values
@@ -132,6 +142,9 @@ impl Program {
                 parent: node.parent.map(|parent| parent + offset),
                 unit: node.unit + offset,
                 end: 0,
+                jump_end: node.is_jumped_to.then_some(node.bytes.end),
+                forks: Vec::new(),
+                is_operand: node.is_operand,
                 has_reason: false,
                 next: node.next.iter().map(moved).collect(),
                 clauses: node.clauses.iter().map(moved).collect(),
@@ -147,6 +160,13 @@ impl Program {
                     is_certain: true,
                     ..Target::default()
                 });
+            }
+        }
+        for sides in &file.source.flow().forks {
+            if let Some(parent) = sides.first().and_then(|side| nodes[*side].parent) {
+                self.steps[parent + offset]
+                    .forks
+                    .push(sides.iter().map(|side| side + offset).collect());
             }
         }
     }
@@ -194,12 +214,15 @@ impl Program {
             next: vec![RETURN],
             calls,
             clauses: Vec::new(),
+            forks: Vec::new(),
+            is_operand: false,
+            jump_end: None,
             has_reason: false,
         });
         unit
     }
 
-    /// Finds the distances between units, and the overloads that wrap others.
+    /// Finds the distances between units.
     fn measure(&mut self) {
         let mut callers = HashMap::<usize, Vec<usize>>::new();
         for step in &self.steps {
@@ -221,16 +244,6 @@ impl Program {
             }
             self.distances.insert(unit, distances);
         }
-        for target in self.steps.iter_mut().flat_map(|step| &mut step.calls) {
-            for unit in target.units.iter().filter(|_| target.units.len() > 1) {
-                let callers = self.distances.get(unit).into_iter().flat_map(HashMap::keys);
-                let others =
-                    callers.filter(|caller| *caller != unit && target.units.contains(caller));
-                target.wrappers.extend(others);
-            }
-            target.wrappers.sort_unstable();
-            target.wrappers.dedup();
-        }
     }
 
     /// Returns the units that lead to a unit, itself too, with the number of calls in between.
@@ -247,6 +260,42 @@ impl Program {
             }
         }
         reached
+    }
+
+    /// Returns the units with which a frame of the init code, or of the deployed code, can begin.
+    pub(super) fn all_entries(&self, is_creation: bool) -> Vec<usize> {
+        if is_creation {
+            return vec![self.creation];
+        }
+        let named = self.entries.values().flat_map(HashMap::values);
+        named.copied().chain([self.unknown]).collect()
+    }
+
+    /// Returns whether a unit stands for a reason.
+    pub(super) fn is_reason(&self, unit: usize) -> bool {
+        self.steps[unit].kind == Kind::Bases && self.steps[unit].next.is_empty()
+    }
+
+    /// Returns a step, and the sides of `?:` with which it begins.
+    pub(super) fn with_operands(&self, step: usize) -> impl Iterator<Item = usize> {
+        (step..self.steps.len()).take_while(move |at| {
+            *at == step || (self.steps[*at].is_operand && self.contains(step, *at))
+        })
+    }
+
+    /// Returns each `_` of a unit, if it is a modifier.
+    pub(super) fn placeholders(&self, unit: usize) -> impl Iterator<Item = usize> {
+        let is_inside =
+            move |at: &usize| self.steps[unit].kind == Kind::Modifier && self.contains(unit, *at);
+        let inside = (unit..self.steps.len()).take_while(is_inside);
+        inside.filter(|at| self.steps[*at].kind == Kind::Placeholder)
+    }
+
+    /// Returns whether the code of a step can go on with that of another: one around it, or a later one of its function.
+    pub(super) fn can_follow(&self, step: usize, next: usize) -> bool {
+        let function = std::iter::successors(Some(step), |step| self.steps[*step].parent).last();
+        self.contains(next, step)
+            || (next > step && function.is_some_and(|function| self.contains(function, next)))
     }
 
     /// Returns the unit with which a frame begins.

@@ -61,7 +61,7 @@ impl Route {
         };
         // Nothing fails between a fork and the first statement of its side.
         let stop = |index: usize| match program.steps[index].kind {
-            Kind::Side if weight(index) <= 0 => IMPOSSIBLE,
+            Kind::Side if !program.steps[index].is_operand || weight(index) <= 0 => IMPOSSIBLE,
             _ if is_cut => 0,
             _ => IMPOSSIBLE,
         };

@@ -14,7 +14,7 @@ use super::{
 };
 use praline_chain::evm::trace::paths::Position;
 use std::{
-    collections::{BTreeMap, HashMap},
+    collections::{BTreeMap, BTreeSet, HashMap},
     mem,
     ops::RangeInclusive,
 };
@@ -84,6 +84,8 @@ struct Found {
 pub(super) struct Walk<'a> {
     program: &'a Program,
     marks: &'a Marks,
+    /// The steps that the witnesses allow, if these were asked.
+    allowed: Option<&'a BTreeSet<usize>>,
     /// The open passes, and closed ones whose indexes are in `free`.
     passes: Vec<Pass>,
     free: Vec<usize>,
@@ -100,7 +102,7 @@ pub(super) struct Walk<'a> {
     has_data: bool,
     /// The number of passes of each unit whose direct caller is unknown.
     orphans: BTreeMap<usize, usize>,
-    /// How often each step ran; zero if it may have.
+    /// How often each step ran.
     counts: BTreeMap<usize, u64>,
 }
 
@@ -111,8 +113,10 @@ impl<'a> Walk<'a> {
         entry: usize,
         stretches: impl Iterator<Item = RangeInclusive<u32>>,
         calls: &[(Position, bool)],
+        allowed: Option<&'a BTreeSet<usize>>,
     ) -> Self {
         let mut walk = Self {
+            allowed,
             program,
             marks,
             passes: Vec::new(),
@@ -136,14 +140,14 @@ impl<'a> Walk<'a> {
         stretches: impl Iterator<Item = RangeInclusive<u32>>,
         calls: &[(Position, bool)],
     ) {
-        // For each jump target, whether its last push leads into a merged block, whose spans are those of its twin.
+        // For each jump target, the step whose code goes on there with the spans of a twin, as of the target's last push.
         let mut merged = BTreeMap::new();
         // For each return address, the number of open calls at each of its pushes. The optimizer removes a jump to the
         // next instruction, so jumps in and out do not always come in pairs.
         let mut kept = BTreeMap::<u32, Vec<usize>>::new();
         let (marks, mut is_called, mut is_returned) = (self.marks, false, false);
         for (jumps, pcs) in stretches.enumerate() {
-            let mut is_merged = merged.get(pcs.start()) == Some(&true);
+            let mut disguised: Option<usize> = merged.get(pcs.start()).copied().flatten();
             let is_call = mem::take(&mut is_called);
             if mem::take(&mut is_returned)
                 && let Some(depth) = kept.get_mut(pcs.start()).and_then(Vec::pop)
@@ -153,28 +157,33 @@ impl<'a> Walk<'a> {
             for (index, pc, sign) in marks.within(&pcs) {
                 match sign {
                     Sign::Entry(unit) if is_call && pc == *pcs.start() => {
-                        is_merged = false;
+                        disguised = None;
                         self.enter(unit);
                     }
                     Sign::Step {
                         step,
                         shape,
                         is_check,
-                        is_jump,
-                    } if !is_merged && (!is_jump || pc == *pcs.end()) => {
-                        if self.observe(step, index, shape) {
+                        ..
+                    } => {
+                        disguised.take_if(|own| self.program.can_follow(*own, step));
+                        if disguised.is_none()
+                            && self.allows(step)
+                            && self.observe(step, index, shape)
+                        {
                             self.check = is_check.then_some(step);
                         }
                     }
-                    Sign::Attempt(step) if !is_merged => {
+                    Sign::Attempt(step) if disguised.is_none() => {
                         let found =
                             calls.binary_search_by_key(&(jumps, pc), |(at, _)| (at.jumps, at.pc));
                         if let Ok(call) = found {
                             self.attempted(step, calls[call].1);
                         }
                     }
-                    Sign::Push { target, is_foreign } => {
-                        merged.insert(target, is_foreign || is_merged);
+                    Sign::Push { target, from, to } => {
+                        let own = disguised.unwrap_or(from);
+                        merged.insert(target, (!self.program.can_follow(own, to)).then_some(own));
                     }
                     Sign::Call => {
                         self.calls.push(None);
@@ -182,7 +191,7 @@ impl<'a> Walk<'a> {
                     }
                     Sign::Return => is_returned = true,
                     Sign::Keep(target) => kept.entry(target).or_default().push(self.calls.len()),
-                    Sign::Entry(_) | Sign::Step { .. } | Sign::Attempt(_) => {}
+                    Sign::Entry(_) | Sign::Attempt(_) => {}
                 }
             }
         }
@@ -201,6 +210,10 @@ impl<'a> Walk<'a> {
                 Seen::Excluded
             };
         }
+    }
+
+    fn allows(&self, step: usize) -> bool {
+        self.allowed.is_none_or(|allowed| allowed.contains(&step))
     }
 
     fn newest(&self, unit: usize) -> Option<usize> {
@@ -399,7 +412,8 @@ impl<'a> Walk<'a> {
                     .iter()
                     .filter_map(|unit| callers.get(unit))
                     .min();
-                let is_open = !target.is_value && !pass.made.contains(&(at, call));
+                let is_open =
+                    !target.is_value && self.allows(at) && !pass.made.contains(&(at, call));
                 let Some(distance) = distance.filter(|distance| is_open && **distance < below)
                 else {
                     continue;

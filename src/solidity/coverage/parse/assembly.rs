@@ -176,6 +176,7 @@ impl Parser<'_> {
                 Some(node),
             );
             if has_text {
+                self.flow.nodes[side].is_jumped_to = self.word(tokens.start) == "if";
                 end = self.yul_block(brace, side);
             }
             sides.push(side);

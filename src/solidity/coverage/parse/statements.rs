@@ -79,10 +79,17 @@ impl Parser<'_> {
         let list = statement.start + 1;
         let given = match (self.word(statement.start), self.word(list)) {
             ("assert", _) => return Some(Reason::Assertion),
-            ("require", _) => self.items(self.inside(list)).into_iter().nth(1)?,
+            ("require", _) => self
+                .items(self.inside(list))
+                .into_iter()
+                .nth(1)
+                .unwrap_or_default(),
             (_, "(") => self.inside(list),
             _ => list..statement.end,
         };
+        if given.is_empty() {
+            return Some(Reason::Silent);
+        }
         if let Some(text) = self.text(&given) {
             return Some(Reason::Text(text));
         }
@@ -128,6 +135,7 @@ impl Parser<'_> {
         };
         let (otherwise, end) = self.side(rest, node);
         self.open.append(&mut after);
+        self.flow.nodes[if has_else { otherwise } else { then }].is_jumped_to = true;
         self.flow.forks.push(vec![then, otherwise]);
         self.end(node, end);
         end
@@ -268,11 +276,13 @@ impl Parser<'_> {
         let sides = [tokens.start..colon, colon + 1..end].map(|tokens| {
             self.open.clone_from(&before);
             let side = self.add(Kind::Side, &tokens, Some(parent));
+            self.flow.nodes[side].is_operand = true;
             self.expression(tokens, side, false);
             after.append(&mut self.open);
             side
         });
         self.open = after;
+        self.flow.nodes[sides[1]].is_jumped_to = true;
         self.flow.forks.push(sides.into());
         end
     }

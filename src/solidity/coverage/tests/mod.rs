@@ -13,8 +13,10 @@ use serde_json::{Value, json};
 use std::sync::Arc;
 
 const ADD: u8 = 0x01;
+const SSTORE: u8 = 0x55;
 
-/// A contract `C` with a function `f()`. Its code has one instruction for each of some parts of its text.
+/// A contract `C` with a function `f()`. Its code has one instruction for each of some parts of its text: an effect,
+/// or for a sum a computation, which an optimizer can move.
 struct Made {
     bundle: Bundle,
     parts: Vec<&'static str>,
@@ -35,7 +37,10 @@ impl Made {
         record.abi = json!([{"name": "f"}]);
         record.metadata = Some(json!({"settings": settings}).to_string());
         // The hash stands for the metadata, which tells the codes of two texts apart.
-        let code = [&vec![ADD; parts.len()][..], &keccak256(text)[..]].concat();
+        let opcodes = parts
+            .iter()
+            .map(|part| if part.contains('+') { ADD } else { SSTORE });
+        let code: Vec<_> = opcodes.chain(keccak256(text)).collect();
         record.deployed_bytecode = hex::encode_prefixed(code);
         record.deployed_source_map = Some(parts.iter().map(span).collect::<Vec<_>>().join(";"));
         let parts = parts.to_vec();

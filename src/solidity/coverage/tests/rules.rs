@@ -63,7 +63,7 @@ fn each_iteration_and_each_frame_counts_once() {
 #[test]
 fn a_return_in_a_loop_leaves_the_function() {
     let text = "contract C { function f() public { while (more) { if (odd) return x; } last; } }";
-    let made = made(text, &["more", "odd", "x"]);
+    let made = made(text, &["more", "odd", "x", "last"]);
     let frames = [made.frame(&["more", "odd", "x"], true)];
     assert_eq!(made.hits(&frames, ["return", "last"]), [1, 0].map(Some));
 }
@@ -76,22 +76,25 @@ fn a_check_fails_only_at_its_own_instruction() {
     );
     let branches = |ran, has_succeeded| made.branches(&[made.frame(ran, has_succeeded)]);
     assert_eq!(branches(&["x + y", "require(x + y)", "last"], true), [1, 0]);
-    assert_eq!(
-        branches(&["x + y", "require(x + y)", "last"], false),
-        [1, 0]
-    );
-    assert_eq!(branches(&["x + y", "require(x + y)"], false), [0, 1]);
-    assert_eq!(branches(&["x + y"], false), [0, 0]);
+    // No conditional jump rules out the other side.
+    let sides = |ran| {
+        let file = made.covered(&[made.frame(ran, false)]);
+        let taken = file.branches.iter().filter(|side| side.hits > 0);
+        taken.map(|side| side.branch).collect::<Vec<_>>()
+    };
+    assert_eq!(sides(&["x + y", "require(x + y)", "last"]), [0]);
+    assert_eq!(sides(&["x + y", "require(x + y)"]), [1]);
+    assert!(sides(&["x + y"]).is_empty());
 }
 
 #[test]
-fn merged_instructions_are_outvoted() {
+fn a_merged_instruction_is_neither_counted_nor_ignored() {
     let text = "contract C { function f() public { if (bad) revert No(); last; } function g() public { twin; } }";
     let made = made(text, &["bad", "No", "last", "twin"]);
     let frames = [made.frame(&["bad", "No", "last", "twin"], true)];
     assert_eq!(
         made.hits(&frames, ["revert", "last", "twin"]),
-        [0, 1, 0].map(Some)
+        [Some(0), Some(1), None]
     );
 }
 
@@ -125,7 +128,7 @@ fn a_modifier_ends_at_its_placeholder_if_its_function_fails() {
     assert_eq!([hits(true), hits(false)], [[Some(1); 2]; 2]);
     let after =
         |has_succeeded| made.hits(&[made.frame(&["before", "body"], has_succeeded)], ["after"]);
-    assert_eq!([after(true), after(false)], [[Some(1)], [Some(0)]]);
+    assert_eq!([after(true), after(false)], [[Some(1)], [None]]);
 }
 
 #[test]
@@ -167,4 +170,38 @@ fn an_endless_loop_has_ended_by_its_break() {
     let made = made(text, &["one", "two"]);
     let frames = [made.frame(&["one", "two", "one", "two", "one", "two"], true)];
     assert_eq!(made.branches(&frames), [1, 2]);
+}
+
+#[test]
+fn a_computation_that_did_not_run_proves_nothing() {
+    let text = "contract C { function f() public { if (one) x + y; if (two) stored; } }";
+    let made = made(text, &["one", "x + y", "two", "stored"]);
+    let frames = [made.frame(&["one", "two"], true)];
+    assert_eq!(made.hits(&frames, ["x", "stored"]), [None, Some(0)]);
+}
+
+#[test]
+fn one_copy_of_an_inlined_function_proves_nothing_about_another() {
+    let hits = |calls: &str| {
+        let text = format!(
+            "contract C {{ function f() public {{ {calls} }} function g() private {{ if (one) stored; }} }}"
+        );
+        let made = Made::new(
+            &text,
+            &json!({"viaIR": true}),
+            &["contract", "one", "stored"],
+        );
+        made.hits(&[made.frame(&["one"], true)], ["stored"])
+    };
+    assert_eq!([hits("g();"), hits("g(); g();")], [[Some(0)], [None]]);
+}
+
+#[test]
+fn witnesses_that_allow_no_way_prove_nothing() {
+    let text = "contract C { function f() public { if (one) left; else right; } }";
+    let made = made(text, &["one", "left", "right"]);
+    assert_eq!(
+        made.hits(&[made.frame(&["one"], true)], ["left", "right"]),
+        [None; 2]
+    );
 }

@@ -15,12 +15,11 @@ const IMPLIED: i64 = 2;
 /// The limit on the calls that are inferred for one pass.
 const INFERRED_MAX: usize = 512;
 
-/// A call that was not observed.
+/// A call that must have happened, but was not observed.
 #[derive(Clone, Copy)]
 struct Unseen {
     unit: usize,
     end: End,
-    is_certain: bool,
 }
 
 impl Walk<'_> {
@@ -67,7 +66,7 @@ impl Walk<'_> {
         })
     }
 
-    /// Returns how often each step ran in the frame; zero for those that may have run.
+    /// Returns how often each step ran in the frame.
     pub(in super::super) fn count(mut self, outcome: &Outcome) -> BTreeMap<usize, u64> {
         self.finish(outcome);
         self.counts
@@ -162,8 +161,10 @@ impl Walk<'_> {
             (Kind::Failure, _) if end != End::Stopped => IMPOSSIBLE,
             // The old pipeline gives the span of a whole check to its jump.
             (Kind::Failure, _) if self.marks.build != Build::Ir => MISSING,
-            (Kind::Returned, _) => MISSING,
+
             (Kind::Skipped, _) if !self.program.can_skip(step) => IMPOSSIBLE,
+            _ if !self.allows(step) => -SEEN,
+            (Kind::Returned, _) => MISSING,
             _ if self.marks.is_marked[step] => MISSING,
             _ => 0,
         }
@@ -202,8 +203,8 @@ impl Walk<'_> {
             return true;
         };
         let mut unseen = Vec::new();
-        self.unseen(&route, &pass.made, (end, true), &mut unseen);
-        self.add(&route, true);
+        self.unseen(&route, &pass.made, end, &mut unseen);
+        self.add(&route);
         if let Some((caller, statement)) = caller.filter(|_| route.can_return)
             && self.program.steps[unit].kind == Kind::Iteration
         {
@@ -232,20 +233,14 @@ impl Walk<'_> {
         }
     }
 
-    fn add(&mut self, route: &Route, is_certain: bool) {
-        for (step, is_on_all) in &route.steps {
-            *self.counts.entry(*step).or_default() += u64::from(is_certain && *is_on_all);
+    fn add(&mut self, route: &Route) {
+        for (step, _) in route.steps.iter().filter(|(_, is_on_all)| *is_on_all) {
+            *self.counts.entry(*step).or_default() += 1;
         }
     }
 
-    /// Collects the calls on a route that were not observed.
-    fn unseen(
-        &self,
-        route: &Route,
-        made: &[Site],
-        (end, is_certain): (End, bool),
-        all: &mut Vec<Unseen>,
-    ) {
+    /// Collects the certain calls on a route that were not observed.
+    fn unseen(&self, route: &Route, made: &[Site], end: End, all: &mut Vec<Unseen>) {
         let is_cut = matches!(end, End::Stopped | End::Waiting);
         let last = route.steps.iter().rev().find(|(_, is_on_all)| *is_on_all);
         for &(at, is_on_all) in &route.steps {
@@ -253,48 +248,32 @@ impl Walk<'_> {
             let is_passed =
                 !is_cut || step.kind == Kind::Revert || last.is_some_and(|(last, _)| at < *last);
             for (call, target) in step.calls.iter().enumerate() {
-                let units = if made.contains(&(at, call)) {
-                    &target.wrappers
-                } else {
-                    &target.units
-                };
-                all.extend(units.iter().map(|&unit| Unseen {
-                    unit,
-                    end: if is_passed {
-                        self.end_of(unit, end)
-                    } else {
-                        End::Stopped
-                    },
-                    is_certain: is_certain && is_on_all && is_passed && target.is_certain,
-                }));
+                if is_on_all && is_passed && target.is_certain && !made.contains(&(at, call)) {
+                    let unit = target.units[0];
+                    all.push(Unseen {
+                        unit,
+                        end: self.end_of(unit, end),
+                    });
+                }
             }
         }
     }
 
-    /// Counts a call of which no instruction has run. If it is not certain, it may have happened only if it needs none.
-    fn infer(&mut self, call: Unseen, unseen: &mut Vec<Unseen>) {
-        let Unseen {
-            unit,
-            end,
-            is_certain,
-        } = call;
+    /// Counts a call of which no instruction has run.
+    fn infer(&mut self, Unseen { unit, end }: Unseen, unseen: &mut Vec<Unseen>) {
         if let Some(orphans) = self.orphans.get_mut(&unit).filter(|orphans| **orphans > 0) {
-            *orphans -= usize::from(is_certain);
+            *orphans -= 1;
             return;
         }
-        // Without the optimizer, each call of a function has a jump.
         let is_plain = self.marks.build == Build::Plain;
-        if is_plain && !is_certain && self.program.steps[unit].kind == Kind::Function {
-            return;
-        }
         let weight = |step: usize| match self.program.steps[step].kind {
             Kind::Placeholder if end == End::Waiting => IMPLIED,
             _ => self.weight(step, Seen::No, end),
         };
         let route = Route::new(self.program, unit, end, weight);
-        if let Some(route) = route.filter(|route| route.weight >= 0 || (is_certain && !is_plain)) {
-            self.add(&route, is_certain);
-            self.unseen(&route, &[], (end, is_certain), unseen);
+        if let Some(route) = route.filter(|route| route.weight >= 0 || !is_plain) {
+            self.add(&route);
+            self.unseen(&route, &[], end, unseen);
         }
     }
 }
