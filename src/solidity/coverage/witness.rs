@@ -13,12 +13,14 @@ use super::{
     program::Program,
 };
 use std::{
-    collections::{BTreeMap, HashMap},
+    collections::{BTreeMap, HashMap, HashSet},
     ops::RangeInclusive,
 };
 
 /// The depth of calls up to which the copies of a function are counted.
 const DEPTH_MAX: usize = 64;
+/// 2⁶⁴ divided by the golden ratio.
+const HASH_FACTOR: u64 = 0x9e37_79b9_7f4a_7c15;
 
 /// What a step cannot run without: one of some events of [`Witnesses::events`].
 #[derive(Clone, Debug, Default)]
@@ -118,17 +120,15 @@ impl Code<'_> {
 
     /// Returns the class of each instruction that stays in its place, by its index.
     fn classes(&self) -> BTreeMap<usize, usize> {
-        let (mut continuations, mut numbers) = (HashMap::new(), HashMap::new());
-        let (mut classes, mut rest) = (BTreeMap::new(), 0);
+        let (mut classes, mut numbers) = (BTreeMap::new(), HashMap::new());
+        // A hash of the instructions up to the next final one. A collision joins two classes, which only proves less.
+        let mut rest = 0_u64;
         for (index, Placed { instruction, .. }) in self.all.iter().enumerate().rev() {
             let opcode = instruction.opcode;
             if opcode != JUMPDEST {
-                let key = (
-                    opcode,
-                    instruction.pushed,
-                    (!is_final(opcode)).then_some(rest),
-                );
-                rest = *continuations.entry(key).or_insert(index);
+                let own = u64::from(instruction.pushed.unwrap_or(0)) << 8 | u64::from(opcode);
+                let after = if is_final(opcode) { 0 } else { rest };
+                rest = (after.rotate_left(5) ^ own).wrapping_mul(HASH_FACTOR);
             }
             // A jump continues at its target, and a call also at its return address.
             let count = match (opcode, instruction.jump) {
@@ -145,15 +145,10 @@ impl Code<'_> {
                 .filter_map(|at| self.pushed_by(at))
                 .take(count)
                 .collect();
-            let (key, fresh) = (
-                if self.build == Build::Plain {
-                    index
-                } else {
-                    rest
-                },
-                numbers.len(),
-            );
-            classes.insert(index, *numbers.entry((key, targets)).or_insert(fresh));
+            // Without the optimizer, nothing is merged.
+            let key = (rest, targets, (self.build == Build::Plain).then_some(index));
+            let fresh = numbers.len();
+            classes.insert(index, *numbers.entry(key).or_insert(fresh));
         }
         classes
     }
@@ -179,8 +174,8 @@ struct Copies<'a> {
     code: &'a Code<'a>,
     /// For each unit, the unit of each of its calls.
     callers: HashMap<usize, Vec<usize>>,
-    /// For each function, the target of each jump into it.
-    jumps: HashMap<usize, Vec<usize>>,
+    /// For each function, the indexes of each jump into it and of the jump's target.
+    jumps: HashMap<usize, Vec<(usize, usize)>>,
     counted: HashMap<usize, usize>,
 }
 
@@ -202,7 +197,7 @@ impl<'a> Copies<'a> {
                     && entered.is_some_and(|unit| program.steps[unit].kind == Kind::Modifier)
             });
             for unit in entered.into_iter().chain(modified) {
-                jumps.entry(unit).or_default().push(target);
+                jumps.entry(unit).or_default().push((call, target));
             }
         }
         Self {
@@ -211,6 +206,29 @@ impl<'a> Copies<'a> {
             jumps,
             counted: HashMap::new(),
         }
+    }
+
+    /// Returns how many different calls of a unit some jumps into it are at least. The optimizer also sends the calls of
+    /// an equal function there, and it repeats a jump, but not its return address.
+    fn calls_among(&self, unit: usize, jumps: &[(usize, usize)]) -> usize {
+        let (Code { all, program, .. }, mut addresses) = (self.code, HashMap::<_, usize>::new());
+        for &(jump, _) in jumps {
+            let is_own = all[jump]
+                .step
+                .map(|at| &program.steps[at])
+                .is_none_or(|step| {
+                    matches!(step.kind, Kind::Function | Kind::Placeholder)
+                        || step.callees().any(|called| called == unit)
+                });
+            let span = &all[jump].instruction.span;
+            let has_address = all
+                .get(jump + 1)
+                .is_some_and(|next| next.instruction.span == *span);
+            if is_own {
+                *addresses.entry(span).or_default() += usize::from(has_address);
+            }
+        }
+        addresses.into_values().map(|count| count.max(1)).sum()
     }
 
     fn of(&mut self, unit: usize, depth: usize) -> usize {
@@ -223,10 +241,8 @@ impl<'a> Copies<'a> {
             None if depth > DEPTH_MAX => return usize::MAX,
             None => {}
         }
-        let mut bodies = self.jumps.remove(&unit).unwrap_or_default();
-        let jumps = bodies.len();
-        bodies.sort_unstable();
-        bodies.dedup();
+        let jumps = self.jumps.remove(&unit).unwrap_or_default();
+        let bodies: HashSet<_> = jumps.iter().map(|(_, target)| target).collect();
         // For a recursion, which cannot be inlined.
         self.counted.insert(unit, bodies.len().max(1));
         let own = if build == Build::Optimized
@@ -242,7 +258,7 @@ impl<'a> Copies<'a> {
             let calls = callers.into_iter().map(|caller| self.of(caller, depth + 1));
             calls
                 .fold(0, usize::saturating_add)
-                .saturating_sub(jumps)
+                .saturating_sub(self.calls_among(unit, &jumps))
                 .saturating_add(bodies.len())
                 .max(1)
         };
