@@ -63,7 +63,7 @@ use walk::{Outcome, Walk};
 /// The rough size of a count in memory, bytes.
 const COUNT_BYTES: usize = 24;
 /// The rough size of a step of a program with its edges and marks, bytes.
-const STEP_BYTES: usize = 700;
+const STEP_BYTES: usize = 500;
 
 /// How often each node of a source's flow ran. Zero means that it may have; a missing one did not.
 type Counts = BTreeMap<u32, u64>;

@@ -186,9 +186,8 @@ impl<'a> Proof<'a> {
 
     /// Returns whether the record lacks all of some events, of which a step needs one.
     fn lacks(&self, step: usize, needed: &[usize]) -> bool {
-        !needed.is_empty()
-            && !needed.iter().any(|event| self.events[*event])
-            && !(self.is_lenient && self.touched.contains(&step))
+        let is_excused = needed.is_empty() || (self.is_lenient && self.touched.contains(&step));
+        !is_excused && needed.iter().all(|event| !self.events[*event])
     }
 
     fn can_begin(&self, at: usize) -> Fit {

@@ -126,7 +126,7 @@ impl Code<'_> {
         for (index, Placed { instruction, .. }) in self.all.iter().enumerate().rev() {
             let opcode = instruction.opcode;
             if opcode != JUMPDEST {
-                let own = u64::from(instruction.pushed.unwrap_or(0)) << 8 | u64::from(opcode);
+                let own = (u64::from(instruction.pushed.unwrap_or(0)) << 8) | u64::from(opcode);
                 let after = if is_final(opcode) { 0 } else { rest };
                 rest = (after.rotate_left(5) ^ own).wrapping_mul(HASH_FACTOR);
             }
