@@ -1,7 +1,7 @@
 // Measures how exact coverage and stack traces are. The same seeded calls go to anvil with a build that has markers, and to the
 // node with each ordinary build. Each round deploys the contracts again, and is judged by itself.
 //
-// PRALINE_COVERAGE_SETS    names of sets.mjs or Solidity files, separated by commas (default: tokens,uniswap,drawn-1)
+// PRALINE_COVERAGE_SETS    names of sets.mjs or Solidity files, separated by commas (default: see `sets`)
 // PRALINE_COVERAGE_BUILDS  of `plain,optimizer,viaIR` (default: the first two; the last takes half a minute to compile)
 // PRALINE_COVERAGE_SHOW    prints each mistake
 // PRALINE_COVERAGE_SEED, PRALINE_COVERAGE_ROUNDS
@@ -23,13 +23,13 @@ import { setOf } from './sets.mjs';
 /** @typedef {{call: (method: string, ...params: unknown[]) => Promise<any>}} Client */
 
 const { env } = process;
-const sets = (env.PRALINE_COVERAGE_SETS ?? 'tokens,uniswap,drawn-1').split(',');
+const sets = (env.PRALINE_COVERAGE_SETS ?? 'tokens,uniswap,drawn-1,merged,flow-4,flow-5,flow-30,flow-1142').split(',');
 const builds = (env.PRALINE_COVERAGE_BUILDS ?? 'plain,optimizer').split(',');
 const [seed, rounds] = [env.PRALINE_COVERAGE_SEED ?? '1', Number(env.PRALINE_COVERAGE_ROUNDS ?? 2)];
-const CALLS = 300;
 
-/** In percent: the statements judged rightly of the judged, and the judged of all. */
-const FLOORS = { plain: { right: 99.8, judged: 97 }, optimizer: { right: 99, judged: 90 }, viaIR: { right: 96, judged: 80 } };
+/** In percent: the judged statements of all, and those wrongly shown as covered of the judged. */
+const JUDGED_MIN = { plain: 97, optimizer: 97, viaIR: 80 };
+const FALSELY_COVERED_MAX = 0.5;
 const FAILURES_PER_ROUND_MIN = 50;
 const NAMES = { plain: 'without the optimizer', optimizer: 'with the optimizer', viaIR: 'with viaIR' };
 const GAS = 100_000_000;
@@ -44,7 +44,7 @@ async function send(/** @type {Client} */ node, /** @type {Call} */ call) {
 }
 
 /** Returns for each round how often each marker ran, and where each call has failed. */
-async function truthOf(/** @type {import('node:test').TestContext} */ t, /** @type {Record<string, any>} */ contracts) {
+async function truthOf(/** @type {import('node:test').TestContext} */ t, /** @type {Record<string, any>} */ contracts, /** @type {number} */ calls) {
   const program = start(foundry('anvil'), ['--port', '0', ...FLAGS]);
   t.after(() => program.stop());
   await program.until(/Listening on \S+\n/g);
@@ -59,7 +59,7 @@ async function truthOf(/** @type {import('node:test').TestContext} */ t, /** @ty
       for (const id of idsOf(frame)) counts.set(id, (counts.get(id) ?? 0) + 1);
       frame.calls?.forEach(count);
     };
-    for (const call of callsOf(contracts, { seed, round, count: CALLS })) {
+    for (const call of callsOf(contracts, { seed, round, count: calls })) {
       const trace = call.isView
         ? await anvil.call('debug_traceCall', requestOf(call), 'latest', { tracer: 'callTracer' })
         : await anvil.call('debug_traceTransaction', (await send(anvil, call)).transactionHash, { tracer: 'callTracer' });
@@ -83,28 +83,26 @@ for (const name of sets) {
     const set = setOf(name);
     const path = basename(set.file);
     const sources = Object.fromEntries(Object.entries(set.sources ?? sourcesOf(set.file)).map(([own, text]) => [own, set.edit(text)]));
-    const chosen = builds.filter((build) => build in set.builds);
+    const chosen = Object.keys(set.builds).filter((build) => set.isSmall || builds.includes(build));
     if (chosen.length === 0) return t.skip('it has none of these builds');
-    // The slowest build runs beside the others.
-    const slowest = compile(set, sources, set.builds[chosen.at(-1)]);
     const { marked, markers } = withMarkers(sources, await compile(set, sources));
-    const truths = await truthOf(t, contractsOf(await compile(set, marked, set.builds.plain ?? set.builds.optimizer), path, sources[path]));
+    const truths = await truthOf(t, contractsOf(await compile(set, marked, set.builds.plain ?? set.builds.optimizer), path, sources[path]), set.calls);
 
     for (const build of chosen) {
       await t.test(NAMES[build], async (inner) => {
         const show = (/** @type {string} */ text) => env.PRALINE_COVERAGE_SHOW && inner.diagnostic(text);
-        const output = await (build === chosen.at(-1) ? slowest : compile(set, sources, set.builds[build]));
+        const output = await compile(set, sources, set.builds[build]);
         const contracts = contractsOf(output, path, sources[path]);
         const node = await startNode(inner, ['--nodes', '1', '--no-artifacts', '--coverage', ...FLAGS], { cwd: temporary(inner) });
         await node.call('anvil_setBlockTimestampInterval', 1);
         await node.call('cluster_publish', publicationOf(output, sources));
         const [scores, frames] = [{ statements: emptyScore(), branches: emptyScore() }, { exact: 0, vague: 0, wrong: 0 }];
         for (const [round, { counts, failures }] of truths.entries()) {
-          for (const [index, call] of callsOf(contracts, { seed, round, count: CALLS }).entries()) {
+          for (const [index, call] of callsOf(contracts, { seed, round, count: set.calls }).entries()) {
             const failure = await failureOf(node, call);
             const selector = failure ? selectorOf(failure.data) : undefined;
             assert.equal(selector, failures[index]?.selector, `a call ends alike with and without markers: ${call.data} ${failure?.text}`);
-            if (!failure) continue;
+            if (!failure || set.isSmall) continue;
             const ran = failures[index].origins.map((/** @type {number[]} */ ids) => ids.map((id) => markers[id]));
             const verdict = verdictOf(failure.frames[0], ran, markers, (failure.data ?? '0x') !== '0x');
             frames[verdict] += 1;
@@ -123,9 +121,12 @@ for (const name of sets) {
           });
         }
         for (const [kind, score] of Object.entries(scores)) inner.diagnostic(`${kind}: ${describe(score, rounds)}`);
+        assert.deepEqual([scores.statements.missed, scores.branches.missed], [0, 0], 'nothing that ran is shown as missed');
+        const { falselyCovered, judged } = percentages(scores.statements);
+        if (set.isExact) assert.deepEqual([scores.statements.exact, falselyCovered], [scores.statements.ran, 0]);
+        if (set.isSmall) return;
         inner.diagnostic(`top frames: ${frames.exact} exact, ${frames.vague} with less detail, ${frames.wrong} wrong`);
-        const { right, judged } = percentages(scores.statements);
-        assert.ok(right >= FLOORS[build].right && judged >= FLOORS[build].judged, describe(scores.statements, rounds));
+        assert.ok(falselyCovered <= FALSELY_COVERED_MAX && judged >= JUDGED_MIN[build], describe(scores.statements, rounds));
         assert.ok(frames.wrong === 0 && frames.exact + frames.vague >= FAILURES_PER_ROUND_MIN * rounds, JSON.stringify(frames));
       });
     }

@@ -1,12 +1,12 @@
 // Compiles a set of contracts.
 
-import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
+import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, posix } from 'node:path';
-import { promisify } from 'node:util';
+import { Worker } from 'node:worker_threads';
 import { id } from 'ethers';
 
 /** @typedef {Record<string, string>} Sources the texts by path */
@@ -28,6 +28,22 @@ export function sourcesOf(/** @type {string} */ file) {
   return sources;
 }
 
+/** @type {Map<string, Worker>} Loading a compiler takes longer than a small program's compilation, so each keeps its thread. */
+const compilers = new Map();
+const SERVE = `const { parentPort, workerData } = require('node:worker_threads');
+  parentPort.on('message', (input) => parentPort.postMessage(require(workerData).compile(input)));`;
+
+/** Returns a compiler's output for an input. Calls must not overlap. */
+async function run(/** @type {string} */ solc, /** @type {string} */ input) {
+  const worker = compilers.get(solc) ?? new Worker(SERVE, { eval: true, workerData: solc });
+  compilers.set(solc, worker);
+  worker.ref();
+  worker.postMessage(input);
+  const [output] = await once(worker, 'message');
+  worker.unref();
+  return output;
+}
+
 /**
  * Returns the output of a compiler beside a file, with the code of its contracts; without `settings`, the syntax trees. It is cached.
  *
@@ -46,12 +62,8 @@ export async function compile({ file, solc: name, created }, sources, settings) 
   const directory = join(tmpdir(), 'praline-coverage-builds');
   const cached = join(directory, `${createHash('sha256').update(version + input).digest('hex')}.json`);
   if (!existsSync(cached)) {
-    const script = `process.stdout.write(require(process.argv[1]).compile(require('fs').readFileSync(0, 'utf8')))`;
-    const running = promisify(execFile)(process.execPath, ['--eval', script, solc], { maxBuffer: 1 << 28 });
-    running.child.stdin?.end(input);
-    const { stdout } = await running;
     mkdirSync(directory, { recursive: true });
-    writeFileSync(`${cached}.${process.pid}`, stdout);
+    writeFileSync(`${cached}.${process.pid}`, await run(solc, input));
     renameSync(`${cached}.${process.pid}`, cached);
   }
   const output = JSON.parse(readFileSync(cached, 'utf8'));

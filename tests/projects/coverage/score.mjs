@@ -24,15 +24,15 @@ export function add(/** @type {Score} */ score, /** @type {number} */ truth, /**
   score.exact += Number(hits > 0 && hits === truth);
 }
 
-/** Returns in percent: those judged rightly of the judged, the judged of all, and exact counts of the rightly covered. */
-export function percentages(/** @type {Score} */ { all, judged, falselyCovered, missed, exact, covered }) {
-  return { right: (100 * (judged - falselyCovered - missed)) / judged, judged: (100 * judged) / all, exact: (100 * exact) / covered };
+/** Returns in percent: those wrongly shown as covered of the judged, the judged of all, and exact counts of the rightly covered. */
+export function percentages(/** @type {Score} */ { all, judged, falselyCovered, exact, covered }) {
+  return { falselyCovered: (100 * falselyCovered) / judged, judged: (100 * judged) / all, exact: (100 * exact) / covered };
 }
 
 /** Returns a line about a score, with the means of its rounds. */
 export function describe(/** @type {Score} */ score, /** @type {number} */ rounds) {
-  const [{ right, judged, exact }, mean] = [percentages(score), (/** @type {number} */ sum) => (sum / rounds).toFixed(1)];
-  const errors = `${mean(score.falselyCovered)} falsely covered, ${mean(score.missed)} missed`;
-  const shares = `${right.toFixed(2)} % right, ${judged.toFixed(2)} % judged, ${exact.toFixed(1)} % of the counts exact`;
+  const [{ falselyCovered, judged, exact }, mean] = [percentages(score), (/** @type {number} */ sum) => (sum / rounds).toFixed(1)];
+  const errors = `${mean(score.falselyCovered)} falsely covered, ${mean(score.missed)} falsely missed`;
+  const shares = `${falselyCovered.toFixed(2)} % falsely covered, ${judged.toFixed(2)} % judged, ${exact.toFixed(1)} % of the counts exact`;
   return `${shares} (of ${score.all / rounds}: ${mean(score.ran)} ran, ${errors})`;
 }

@@ -2,6 +2,7 @@
 
 import { resolve } from 'node:path';
 import { drawn } from './drawn.mjs';
+import { flows } from './flows.mjs';
 
 const optimized = (/** @type {number} */ runs) => ({ optimizer: { enabled: true, runs } });
 const usual = { plain: {}, optimizer: optimized(200), viaIR: { ...optimized(200), viaIR: true } };
@@ -9,6 +10,7 @@ const [POOL, SAMPLES] = ['@uniswap/v3-core-optimism/contracts', '@account-abstra
 
 const SETS = {
   tokens: { file: 'Tokens.sol' },
+  merged: { file: 'Merged.sol', calls: 12, isSmall: true, isExact: true },
   governance: { file: 'Governance.sol' },
   // Uniswap's only package with the pool's source links its libraries. On Ethereum they are internal.
   uniswap: {
@@ -32,13 +34,24 @@ const SETS = {
   },
 };
 
+/** Returns the set `flow-NUMBER`. The number also selects the compiler and the optimizer's runs. */
+function flowSet(/** @type {string} */ name) {
+  const number = Number(name.slice('flow-'.length));
+  const solc = ['solc', 'solc-0.7.6', 'solc-0.8.19', 'solc-0.8.23'][number % 4];
+  const optimizer = optimized([200, 1, 1_000_000][number % 3]);
+  // In 0.7, `viaIR` is experimental and has no source maps.
+  const builds = { plain: {}, optimizer, ...(solc !== 'solc-0.7.6' && { viaIR: { ...optimizer, viaIR: true } }) };
+  return { file: 'npm/Flow.sol', sources: { 'Flow.sol': flows(name) }, solc, builds, calls: 4, isSmall: true };
+}
+
 /**
- * Returns a set by its name. `drawn-SEED` is a drawn program. Any other name is the path of a Solidity file, which has `solc` and
- * its packages beside it.
+ * Returns a set by its name. `drawn-SEED` and `flow-NUMBER` are drawn programs. Any other name is the path of a Solidity file,
+ * which has `solc` and its packages beside it. A set that `isSmall` runs with all builds, and has too few statements for percentages.
+ * In one that `isExact`, every statement that ran must have its real count.
  */
 export function setOf(/** @type {string} */ name) {
   const other = name.startsWith('drawn-') ? { file: 'Drawn.sol', sources: { 'Drawn.sol': drawn(name) } } : { file: resolve(name) };
-  const { file, ...own } = SETS[name] ?? other;
+  const { file, ...own } = SETS[name] ?? (/^flow-\d+$/.test(name) ? flowSet(name) : other);
   const edit = (/** @type {string} */ text) => text;
-  return { solc: 'solc', builds: usual, created: [], edit, ...own, file: resolve(import.meta.dirname, 'sets', file) };
+  return { solc: 'solc', builds: usual, created: [], calls: 300, edit, ...own, file: resolve(import.meta.dirname, 'sets', file) };
 }
