@@ -49,9 +49,7 @@ impl Scheme {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum BadUrl {
     /// The URL has another scheme, or none.
-    #[error(
-        "the URL of an upstream network begins with http://, https://, ws:// or wss://; no provider is known by its name"
-    )]
+    #[error("the URL of an upstream network must begin with http://, https://, ws:// or wss://")]
     Scheme,
     /// Host or port are wrong.
     #[error(

@@ -146,7 +146,11 @@ async fn the_flag_makes_forks_and_empty_chains_that_continue_after_a_restart() {
             .await,
         ];
         assert!(shown.iter().all(|text| !text.contains(host)), "{shown:?}");
-        assert!(shown[4].contains("it has: base, old"), "{}", shown[4]);
+        assert!(
+            shown[4].contains("Known networks:  base, old"),
+            "{}",
+            shown[4]
+        );
         let url = format!("--url=http://127.0.0.1:{}", node.port);
         let created = run(
             dir.path(),

@@ -54,12 +54,15 @@ impl Config {
         let dir = path.and_then(Path::parent).unwrap_or(Path::new(""));
         let file = settings.over(&document, dir)?;
         let mut config = resolve(&document, file, path, settings)?;
-        // The built-in config only shows the defaults.
-        let own = if text == BUILTIN_CONFIG {
-            toml::Table::new()
-        } else {
-            document.table()?
-        };
+        // The built-in config only shows the defaults. A copy from another release has other comments.
+        let mut own = document.table()?;
+        if text == BUILTIN_CONFIG
+            || BUILTIN_CONFIG
+                .parse::<toml::Table>()
+                .is_ok_and(|builtin| builtin == own)
+        {
+            own.clear();
+        }
         config.written = Arc::new(settings.laid_over(own));
         Ok(config)
     }

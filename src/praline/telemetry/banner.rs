@@ -225,7 +225,7 @@ impl Banner<'_> {
                 style.mark(Mark::Address, self.url(node))
             );
         }
-        out.push_str("Any address below serves your wallet, your tests and cast.\n");
+        out.push_str("Connect your wallet, your tests or cast to any node.\n");
         out
     }
 

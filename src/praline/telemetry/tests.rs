@@ -164,7 +164,7 @@ Nodes:           node1 at port 8545, node2 at port 8546
 Data:            in memory
 
 To look inside, open http://127.0.0.1:8545 in a browser.
-Any address below serves your wallet, your tests and cast.
+Connect your wallet, your tests or cast to any node.
 "
     );
     let always = Style::choose(ColorChoice::Always, None, false);

@@ -206,7 +206,7 @@ impl Chains {
         // A client may have passed a URL with a key.
         let named = check_name(name).map_or("of that name".to_owned(), |()| format!("`{name}`"));
         Err(ChainError::Refused(format!(
-            "this node has no network {named}; its operator names them in `[networks]` or in `foundry.toml`, and it has: {known}"
+            "this node has no network {named}; add it with `--networks NAME=URL`, under `[networks]` in the config, or in `foundry.toml`. Known networks: {known}"
         )))
     }
 

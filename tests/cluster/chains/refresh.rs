@@ -72,17 +72,13 @@ async fn changes_stay_and_all_other_values_follow_the_network() {
         )
         .await
     };
-    assert_refused(&refresh("/", &[]).await, 1, &["no newer one"]);
+    assert_refused(&refresh("/", &[]).await, 1, &["not newer"]);
     assert_refused(
         &refresh("/", &["--block=newest"]).await,
         2,
         &["is not a block"],
     );
-    assert_refused(
-        &refresh("/", &["--block", "-1"]).await,
-        1,
-        &["no newer one"],
-    );
+    assert_refused(&refresh("/", &["--block", "-1"]).await, 1, &["not newer"]);
     network.move_on().await;
     assert_refused(
         &refresh("/", &["--block=9999"]).await,

@@ -266,7 +266,7 @@ impl Chain {
         }
         if to_block <= from_block {
             return refused(format!(
-                "the fork is at block {from_block}, and block {to_block} is no newer one"
+                "the fork is at block {from_block}, and block {to_block} is not newer"
             ));
         }
         if !base.is_encodable() || base.replay.is_some() || facts.block != base.hash {
