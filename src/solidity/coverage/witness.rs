@@ -183,7 +183,10 @@ impl<'a> Copies<'a> {
     fn new(code: &'a Code<'a>, is_creation: bool) -> Self {
         let program = code.program;
         let (mut callers, mut jumps) = (HashMap::<_, Vec<_>>::new(), HashMap::<_, Vec<_>>::new());
-        for unit in program.reached(program.all_entries(is_creation)) {
+        let mut roots = program.all_entries(is_creation);
+        // The deployed code can call a function that only the constructor names.
+        roots.extend(program.unnamed.iter().filter(|_| program.stores_functions));
+        for unit in program.reached(roots) {
             for called in program.steps_of(unit).flat_map(|(_, step)| step.callees()) {
                 callers.entry(called).or_default().push(unit);
             }
