@@ -185,7 +185,7 @@ pub fn main() -> ExitCode {
 fn refuse(error: &clap::Error) -> ExitCode {
     let message = error.to_string();
     let shown = praline_chain::secrets::hide(&message);
-    if shown == message {
+    if shown == message || !error.use_stderr() {
         error.exit();
     }
     // Nothing can report a failure of stderr.
