@@ -1,6 +1,6 @@
 // Takes the pictures of the page that stand in README.md, light and dark:
 //
-//   node scripts/pictures.mjs            .github/page-THEME.webp, the home page, and failure-THEME.webp, a failed transaction
+//   node scripts/pictures.mjs            .github/failure-THEME.webp, a failed transaction
 //   node scripts/pictures.mjs FOLDER     every screen instead, in both themes and on a phone, to look at after a change
 //
 // Needs target/debug/praline (or PRALINE), `npm ci` in tests/clients and a Chromium. Fonts are those of the machine: Debian's
@@ -70,13 +70,11 @@ if (target) {
   // The router passes an order on to a token, which refuses it.
   const to = '0x70997970c51812dc3a010c7d01b50e0d17dc79c8';
   const failed = await fill({ tokenIn: cocoa.address, amountIn: 250_000n * 10n ** 18n, minimum: 0n, to });
-  for (const [name, path] of [['page', ''], ['failure', `tx/${failed}`]]) {
-    for (const theme of ['light', 'dark']) {
-      await show(path, theme, 1200, 682);
-      const picture = await webp();
-      if (picture.length > BYTES_MAX) throw new Error(`${name}-${theme}.webp has ${picture.length} bytes; ${BYTES_MAX} are the most`);
-      writeFileSync(join(root, `.github/${name}-${theme}.webp`), picture);
-    }
+  for (const theme of ['light', 'dark']) {
+    await show(`tx/${failed}`, theme, 1200, 682);
+    const picture = await webp();
+    if (picture.length > BYTES_MAX) throw new Error(`failure-${theme}.webp has ${picture.length} bytes; ${BYTES_MAX} are the most`);
+    writeFileSync(join(root, `.github/failure-${theme}.webp`), picture);
   }
 }
 await browser.close();
