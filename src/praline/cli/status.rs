@@ -1,6 +1,11 @@
 //! `praline status`: requests the state of every member, so that the table also shows disagreement.
 
-use super::{CliError, client, flags::StatusFlags, start};
+use super::{
+    CliError,
+    client::{self, CallError},
+    flags::StatusFlags,
+    start,
+};
 use crate::{
     api::{ClusterApiClient as _, Member, Status},
     config::Settings,
@@ -8,6 +13,7 @@ use crate::{
 };
 use futures::future::join_all;
 use jsonrpsee::{core::client::ClientT as _, rpc_params};
+use praline_rpc::UNAUTHORIZED;
 use serde_json::{Value, json};
 use std::{
     collections::BTreeMap,
@@ -21,6 +27,10 @@ pub(super) enum StatusError {
         "no node responds at {0}; if the cluster has other ports, choose a node with `--url http://HOST:PORT`"
     )]
     Unreachable(String),
+    #[error(
+        "the node runs, but refuses to tell its status; use a token that is not limited to some chains"
+    )]
+    Refused,
     #[error("{up} of {all} nodes respond and {quorum} are needed: start more of them")]
     NoQuorum {
         up: usize,
@@ -50,6 +60,8 @@ struct Row {
     name: String,
     url: String,
     response: Result<Status, String>,
+    /// The node responds, but not to this client.
+    refuses: bool,
 }
 
 impl Row {
@@ -151,6 +163,16 @@ impl StartWait {
 
 async fn request_status(name: String, url: String) -> Row {
     let response = client::ask(&url, client::QUICK, async |node| node.status().await).await;
+    let refuses = matches!(
+        response,
+        Err(CallError::Rpc {
+            code: UNAUTHORIZED,
+            ..
+        } | CallError::Refused {
+            status: 401 | 403,
+            ..
+        })
+    );
     let response = response.map_err(|error| error.to_string());
     let name = response.as_ref().map_or(name, |status| status.node.clone());
     // A node that `--url` names has the URL as its name, too.
@@ -159,6 +181,7 @@ async fn request_status(name: String, url: String) -> Row {
         name,
         url,
         response,
+        refuses,
     }
 }
 
@@ -192,6 +215,7 @@ async fn add_others(rows: &mut Vec<Row>, url: &str) {
             .map(|member| Row {
                 name: member.node,
                 url: shown.clone(),
+                refuses: false,
                 response: member.status.ok_or_else(|| {
                     format!("it does not respond to {asked}, or runs an earlier version")
                 }),
@@ -226,6 +250,9 @@ fn check_agreement(rows: &[Row]) -> Result<(), StatusError> {
         .iter()
         .filter_map(|row| row.response.as_ref().ok())
         .collect();
+    if up.is_empty() && rows.iter().any(|row| row.refuses) {
+        return Err(StatusError::Refused);
+    }
     if up.is_empty() {
         let urls: Vec<&str> = rows.iter().map(|row| row.url.as_str()).collect();
         return Err(StatusError::Unreachable(urls.join(", ")));
@@ -339,7 +366,8 @@ fn table(rows: &[Row]) -> String {
             Err(reason) => {
                 let mut line = TITLES.map(|_| "-".to_owned());
                 line[0].clone_from(&row.name);
-                "down".clone_into(&mut line[1]);
+                let state = if row.refuses { "refuses" } else { "down" };
+                state.clone_into(&mut line[1]);
                 cells.push(line);
                 let is_shared = rows.iter().filter(|other| other.url == row.url).count() > 1;
                 let place = if is_shared { "through" } else { "at" };

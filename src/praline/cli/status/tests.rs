@@ -33,6 +33,7 @@ fn only_a_learner_without_a_leader_is_still_joining() {
         let row = Row {
             name: String::new(),
             url: String::new(),
+            refuses: false,
             response: Ok(serde_json::from_value(status).expect("a status")),
         };
         row.is_joining()
