@@ -109,6 +109,8 @@ impl ConsensusConfig {
             // Commits queue up in this channel while the application spends seconds on one entry.
             state_machine_channel_size: Some(65_536),
             enable_pre_vote: Some(true),
+            // The start enables elections once it knows that the log is complete. An only voter would campaign before that.
+            enable_elect: false,
             // Followers get each entry as soon as it is queued for the disk, not after the whole batch of commands.
             broadcast_submitted_on_append: Some(true),
             // Keep the backoff short: retries to a stopped member are cheap, and a restarted one is needed at once.

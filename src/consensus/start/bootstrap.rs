@@ -343,8 +343,14 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
             .map(|(id, member)| (*id, member.clone()))
             .collect();
         match self.raft.initialize(initial_members).await {
-            Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => {
+            Ok(()) => self.enable_elections(),
+            Err(RaftError::APIError(InitializeError::NotAllowed(_))) => {
                 self.enable_elections();
+                if self.members.len() == 1 {
+                    // A restored vote is for nobody, so openraft would wait for its timer, which is slow for a single node.
+                    // A failure shows as a stopped consensus.
+                    let _ = self.raft.trigger().elect(true).await;
+                }
             }
             Err(error) => tracing::error!("cannot bootstrap the cluster: {error}"),
         }
