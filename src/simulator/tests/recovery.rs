@@ -77,7 +77,8 @@ fn corruption_that_is_truncated_is_found() {
             .map(|at_ms| (at_ms, Step::Send(1, Operation::Push(0))))
             .collect();
         steps.extend([
-            (590, Step::Fault(Fault::Isolate(3, 620))),
+            (590, Step::Fault(Fault::Cut(1, 3, AWAY_MS))),
+            (590, Step::Fault(Fault::Cut(3, 1, AWAY_MS))),
             (590, Step::Fault(Fault::Work(2, AWAY_MS))),
             (1_200, Step::Fault(Fault::BitFlip(2, 20))),
             (1_200, Step::Fault(Fault::Isolate(1, AWAY_MS))),
