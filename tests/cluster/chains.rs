@@ -393,8 +393,8 @@ async fn a_token_for_some_chains_reaches_nothing_else() {
 
     let mut node = Running::start(dir.path(), 3, &["--data-dir=data"]).await;
     let url = format!("--url=http://127.0.0.1:{}{token}", node.port + 1);
-    let status = run(dir.path(), ["status", &url]).await;
-    assert!(status.stderr.contains("refuses"), "{}", status.stderr);
+    let told = run(dir.path(), ["status", &url]).await;
+    assert!(told.stderr.contains("refuses"), "{}", told.stderr);
     let created = run(dir.path(), ["chain", "create", "pr-1", &url]).await;
     assert!(
         created.stdout.ends_with(&format!("{token}/chain/pr-1\n")),
