@@ -40,19 +40,21 @@ step() { echo "$1" >&2; }
 
 step "The node for tabs"
 CARGO_TARGET_DIR="$tab" wasm_cargo rustc --locked -p praline-tab --lib --crate-type cdylib --profile tab
-built="$tab/$wasm/tab/praline_tab.wasm"
+CARGO_TARGET_DIR="$tab" wasm_cargo build --locked -p praline-tab --bin praline-simulation --profile tab
+built=("$tab/$wasm/tab/"{praline_tab,praline-simulation}.wasm)
 # Checkouts that share the directory take turns, so the times of the files say nothing.
-if [[ ! -d $web ]] || ! cmp -s "$built" "$tab/bound.wasm"; then
+if [[ ! -d $web ]] || ! cat "${built[@]}" | cmp -s - "$tab/bound"; then
     step "Its JavaScript"
     CARGO_TARGET_DIR="$tab" cargo build --locked --release --manifest-path scripts/bindgen/Cargo.toml
     # The folder appears complete, also if this is interrupted or runs twice.
     new="$web.$$"
     mkdir -p "$new"
-    "$tab/release/praline-bindgen" "$built" "$new" praline
-    gzip -k9 "$new/praline_bg.wasm"
+    "$tab/release/praline-bindgen" "${built[0]}" "$new" praline
+    "$tab/release/praline-bindgen" "${built[1]}" "$new" simulator
+    gzip -k9 "$new"/*.wasm
     rm -rf "$web"
     mv "$new" "$web"
-    cp "$built" "$tab/bound.wasm"
+    cat "${built[@]}" >"$tab/bound"
 fi
 cp -p src/tab/web/* "$web"
 if [[ $mode == --build-tab ]]; then

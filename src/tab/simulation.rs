@@ -1,12 +1,12 @@
 //! Runs the simulator in a browser: a whole cluster in virtual time, without relay, files or clock.
 //!
-//! It has a worker of its own, `src/tab/web/simulation-worker.js`.
+//! It has its own worker, `src/tab/web/simulation-worker.js`, and its own module, `simulation_module.rs`.
 
 use serde::Deserialize;
 use serde_json::{Value, json};
 use simulator::{ManualFault, Report, Settings, Simulation};
 use std::{cell::RefCell, time::Duration};
-use wasm_bindgen::prelude::*;
+use wasm_bindgen::JsError;
 
 thread_local! {
     static SIMULATION: RefCell<Option<Simulation>> = const { RefCell::new(None) };
@@ -39,7 +39,6 @@ fn problem(message: impl AsRef<str>) -> JsError {
 }
 
 /// Starts a run, replacing the previous one. `address` has the settings from the page's URL, as JSON.
-#[wasm_bindgen(js_name = simulate)]
 pub fn simulate(address: &str) -> Result<(), JsError> {
     let address: UrlParams =
         serde_json::from_str(address).map_err(|error| problem(error.to_string()))?;
@@ -54,7 +53,6 @@ pub fn simulate(address: &str) -> Result<(), JsError> {
 
 /// Advances the run to `ms` milliseconds of virtual time, and returns its state as JSON. `report` is set once the run
 /// has ended.
-#[wasm_bindgen(js_name = simulateUntil)]
 pub fn simulate_until(ms: f64) -> String {
     let limit = Duration::try_from_secs_f64(ms / 1000.0).unwrap_or_default();
     SIMULATION.with_borrow_mut(|simulation| {
@@ -73,7 +71,6 @@ pub fn simulate_until(ms: f64) -> String {
 }
 
 /// Injects a fault at the current time. `fault` has the syntax of the URL without the time, such as `kill:2`.
-#[wasm_bindgen(js_name = simulateFault)]
 pub fn simulate_fault(fault: &str) -> Result<(), JsError> {
     SIMULATION.with_borrow_mut(|simulation| match simulation {
         Some(simulation) => simulation.add_fault(fault).map_err(problem),

@@ -1,10 +1,10 @@
 /** Runs the simulator in a worker. A message `{address?, fault?, until}` continues the run, and the answer has its state. */
 
-import init, { simulate, simulateFault, simulateUntil } from './praline.js';
+import init, { simulate, simulateFault, simulateUntil } from './simulator.js';
 
 let lastWords = '';
 globalThis.pralineHost = { print: (_, text) => (lastWords = text) };
-const ready = init({ module_or_path: new URL('./praline_bg.wasm', import.meta.url) });
+const ready = init({ module_or_path: new URL('./simulator_bg.wasm', import.meta.url) });
 
 onmessage = async ({ data: { address, fault, until } }) => {
   await ready;
