@@ -147,7 +147,7 @@ async fn the_flag_makes_forks_and_empty_chains_that_continue_after_a_restart() {
         ];
         assert!(shown.iter().all(|text| !text.contains(host)), "{shown:?}");
         assert!(
-            shown[4].contains("Known networks:  base, old"),
+            shown[4].contains("Known networks: base, old"),
             "{}",
             shown[4]
         );

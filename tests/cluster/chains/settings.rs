@@ -138,7 +138,7 @@ async fn a_leader_with_a_bare_config_stores_what_the_initial_members_store() {
     assert!(
         refusal(&mut main, "chain_create", unknown)
             .await
-            .contains("Known networks:  net")
+            .contains("Known networks: net")
     );
     for name in ["a", "b", "c"] {
         main.ask(
