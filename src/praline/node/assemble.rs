@@ -105,8 +105,7 @@ pub(super) async fn assemble(
         member: name.clone(),
         source,
     };
-    let (events, _) = broadcast::channel(EVENTS_MAX);
-    let shown_events = ShownEvents::default();
+    let (events, shown_events) = (broadcast::Sender::new(EVENTS_MAX), ShownEvents::default());
     let opened = OpenedMember::open(
         Arc::new(NodeStorage::new(&data)),
         config.replica_rules(),
@@ -114,11 +113,10 @@ pub(super) async fn assemble(
         config.members.len() == 1,
     );
     let opened = opened.await.map_err(|error| refused(&name, error))?;
-    check_key(config, me, &data, opened.prepared())?;
+    let prepared = opened.prepared();
+    check_key(config, me, &data, prepared)?;
     let chain_bytes = config.chains.memory_bytes_max.unwrap_or(u64::MAX);
-    opened
-        .prepared()
-        .limit_chains(chain_bytes, data.path().is_none());
+    prepared.limit_chains(chain_bytes, data.path().is_none());
     let record = Arc::new(DirRecord::new(config, &data, cluster)?);
     let known = record.cluster().filter(|_| opened.is_member());
     let net = start_net(config, me, listeners.peer, process, known).map_err(failed)?;
@@ -134,15 +132,14 @@ pub(super) async fn assemble(
         cluster: record,
         workers: workers(process.engine),
     };
-    let application = Box::new(opened.prepared().applier());
+    let application = Box::new(prepared.applier());
     let starting = opened.start_consensus(setup, application);
     let started = within(process.engine, group, starting).await;
     let started = started.map_err(|error| failed(error.into()))?;
-    let replica_config = replica_config(config, member);
+    let members = replica_config(config, member);
     let on_change = connection_updates(faults.clone(), net.clone());
-    let members = replica_config.clone();
     follow_members(started.consensus(), members, &environment, on_change);
-    let running = started.run(replica_config, &environment);
+    let running = started.run(replica_config(config, member), &environment);
     let (replica, consensus) = (running.replica, running.consensus);
 
     let key = signer(config, me).map_err(failed)?;

@@ -43,7 +43,7 @@ impl Network {
     fn count(&self, calls: usize) {
         let (ledger, number) = &self.account;
         ledger.change(*number, |account| {
-            account.cost.upstream_calls += calls as u64
+            account.cost.upstream_calls += calls as u64;
         });
     }
 

@@ -183,7 +183,7 @@ impl ChainSet {
             (Arc::clone(self), Arc::clone(main), oneshot::channel());
         environment
             .compute(Box::new(move || {
-                drop(sender.send(set.open(&main, number, need)))
+                drop(sender.send(set.open(&main, number, need)));
             }))
             .await;
         opened.await.unwrap_or(Err(NotWoken::Unknown))

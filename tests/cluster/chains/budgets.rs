@@ -16,7 +16,7 @@ use tokio::{
 /// Returns the parameters of `anvil_setCode` for 400 kB that no other number has.
 fn large_code(number: u8) -> Value {
     json!([
-        format!("0x{:040x}", 0xc0de00 + u32::from(number)),
+        format!("0x{:040x}", 0x00c0_de00 + u32::from(number)),
         format!("0x{}", format!("{number:02x}").repeat(400_000))
     ])
 }

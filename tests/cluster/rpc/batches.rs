@@ -33,7 +33,7 @@ async fn consecutive_cheats_share_a_commit_and_have_the_results_of_single_calls(
     let dir = tempfile::tempdir().unwrap();
     let mut node = Running::start(dir.path(), 1, &[]).await;
     let before = last_entry(&mut node).await;
-    batch(&mut node.nodes[0], &[("anvil_addBalance", "0x1"); 600]).await;
+    batch(&mut node.nodes[0], &vec![("anvil_addBalance", "0x1"); 600]).await;
     assert_eq!(
         quantity(&node.ask("eth_getBalance", json!([FUNDED])).await),
         600

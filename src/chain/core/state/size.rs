@@ -31,7 +31,7 @@ impl StateSize {
                 let [old, new] =
                     [old, new].map(|account| account.map_or(&empty, |account| &account.storage));
                 old.compare(new, &mut |old, new| {
-                    count(SLOT_BYTES, old.is_some(), new.is_some())
+                    count(SLOT_BYTES, old.is_some(), new.is_some());
                 });
             });
         if self.state.codes.len() != state.codes.len() {
