@@ -347,7 +347,7 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
             Err(RaftError::APIError(InitializeError::NotAllowed(_))) => {
                 self.enable_elections();
                 if self.members.len() == 1 {
-                    // A restored vote is for nobody, so openraft would wait for its timer, which is slow for a single node.
+                    // A restored vote names no member, so openraft would wait for its timer, which is slow for a single node.
                     // A failure shows as a stopped consensus.
                     let _ = self.raft.trigger().elect(true).await;
                 }

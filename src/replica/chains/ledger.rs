@@ -147,7 +147,7 @@ mod tests {
         for (number, bytes) in (0..).zip(sizes) {
             ledger.open(number);
             ledger.change(number, |account| {
-                (account.cost.disk_bytes, account.cost.requests) = (*bytes, 1)
+                (account.cost.disk_bytes, account.cost.requests) = (*bytes, 1);
             });
         }
         ledger
