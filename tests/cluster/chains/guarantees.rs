@@ -12,7 +12,7 @@ use crate::{
     replication::one_url::http,
 };
 use serde_json::{Value, json};
-use std::fs;
+use std::{fs, time::UNIX_EPOCH};
 
 /// A contract that logs, and calls [`FUNDED`].
 const CALLER: &str = "0x000000000000000000000000000000000000ca11";
@@ -247,7 +247,24 @@ async fn perform(operation: Operation, cluster: &mut Cluster) -> usize {
     }
     start(cluster).await;
     cluster.lead(affected).await;
+    if operation == Operation::ClockJump {
+        until_time_has_jumped(&cluster.nodes[affected]).await;
+    }
     affected
+}
+
+/// A leader keeps the old time until it has heard that most clocks agree with its own.
+async fn until_time_has_jumped(leader: &Node) {
+    let tomorrow = UNIX_EPOCH.elapsed().unwrap().as_secs() + 86_400;
+    let has_jumped = async || {
+        leader.ask("evm_mine", json!([])).await;
+        let head = leader
+            .ask("eth_getBlockByNumber", json!(["latest", false]))
+            .await;
+        let timestamp = head["timestamp"].as_str().unwrap();
+        u64::from_str_radix(&timestamp[2..], 16).unwrap() > tomorrow
+    };
+    assert!(eventually(has_jumped).await);
 }
 
 /// Returns the guarantees that a chain has broken.
