@@ -202,8 +202,9 @@ impl<'a> Proof<'a> {
                 .iter()
                 .any(|(_, has_succeeded)| *has_succeeded == (clause == 0))
         };
-        // Without the optimizer, every instruction is a witness.
+        // Without the optimizer, every instruction is a witness, except that those of a `_` differ with each function's body.
         let is_absent = self.marks.build == Build::Plain
+            && step.kind != Kind::Placeholder
             && (step.kind == Kind::Function
                 || (step.kind.is_statement() && self.marks.is_marked[at]))
             && !self.touched.contains(&at);

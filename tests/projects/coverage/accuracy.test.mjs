@@ -23,7 +23,7 @@ import { setOf } from './sets.mjs';
 /** @typedef {{call: (method: string, ...params: unknown[]) => Promise<any>}} Client */
 
 const { env } = process;
-const sets = (env.PRALINE_COVERAGE_SETS ?? 'tokens,uniswap,drawn-1,merged,flow-4,flow-5,flow-30,flow-1142,flow-2072').split(',');
+const sets = (env.PRALINE_COVERAGE_SETS ?? 'tokens,uniswap,drawn-1,merged,flow-4,flow-5,flow-30,flow-1142,flow-2072,flow-3141').split(',');
 const builds = (env.PRALINE_COVERAGE_BUILDS ?? 'plain,optimizer').split(',');
 const [seed, rounds] = [env.PRALINE_COVERAGE_SEED ?? '1', Number(env.PRALINE_COVERAGE_ROUNDS ?? 2)];
 
