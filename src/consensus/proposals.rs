@@ -18,7 +18,7 @@ use openraft::{
     raft::ClientWriteResult,
 };
 use parking_lot::Mutex;
-use praline_types::{LogPosition, MemberId, Payload};
+use praline_types::{LogIndex, LogPosition, MemberId, Payload};
 use std::{
     collections::VecDeque,
     pin::Pin,
@@ -143,13 +143,22 @@ impl<RT: AsyncRuntime> Proposals<RT> {
         self.enqueue(submission.boxed());
     }
 
-    /// Queues later proposals, in order, until the guard is dropped.
-    pub(super) fn pause(&self) -> Pause {
-        let (sender, released) = oneshot::channel();
-        self.enqueue(released.map(|_| ()).boxed());
-        Pause {
-            _released_by_drop: sender,
-        }
+    /// Queues later proposals, in order, until the guard is dropped. Returns the index of the last entry before them.
+    pub(super) async fn pause(&self) -> (Pause, Option<LogIndex>) {
+        let (release, released) = oneshot::channel();
+        let (report, last) = oneshot::channel();
+        let raft = self.raft.clone();
+        let barrier = async move {
+            // The metrics lack the proposals in openraft's queue, while this request follows them.
+            let last = raft.with_raft_state(|state| state.log_ids.last().map(|id| id.index));
+            let _ = report.send(last.await.ok().flatten());
+            let _ = released.await;
+        };
+        self.enqueue(barrier.boxed());
+        let pause = Pause {
+            _released_by_drop: release,
+        };
+        (pause, last.await.ok().flatten())
     }
 
     fn enqueue(&self, mut submission: Submission) {

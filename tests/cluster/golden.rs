@@ -420,7 +420,7 @@ async fn upgrade_under_load(old: &[String]) {
         // The load continues with members of both versions.
         while cluster.nodes[node].balance(LOADED).await < before + 20 {}
         // Until the last round, these are handovers between the versions, in both directions.
-        // Under load, a successor may be too slow, so one clean round is enough.
+        // A successor may be too slow, and a leader of 0.4.0 overlooks its queued writes. So one clean round is enough.
         let round = async || {
             hands_over(&cluster, node).await
                 && hands_over(&cluster, 2).await

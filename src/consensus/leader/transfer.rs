@@ -70,11 +70,8 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         if !self.wait_until_voting(to, SUCCESSOR_TIMEOUT).await {
             return Err(failed());
         }
-        let _paused = self.proposals().pause();
-        if !self
-            .wait_matched(to, self.last_log_index(), SUCCESSOR_TIMEOUT)
-            .await
-        {
+        let (_paused, last) = self.proposals().pause().await;
+        if !self.wait_matched(to, last, SUCCESSOR_TIMEOUT).await {
             return Err(failed());
         }
         let mut watch = self.watch_leader();
