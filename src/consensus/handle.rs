@@ -16,7 +16,7 @@ use crate::{
         identity::{ClusterId, Identity},
         waiting::{Waiting, WaitingFor},
     },
-    status::{ConsensusStatus, LeaderView, LeaderWatch},
+    status::{ConsensusStatus, LeaderView, LeaderWatch, ServerWatch},
     type_config::{LeaderId, TypeConfig},
 };
 use futures::{future::join_all, lock::Mutex as AsyncMutex};
@@ -41,6 +41,8 @@ const PROBE_PAUSE_MAX: Duration = Duration::from_secs(2);
 #[debug("Consensus(id: {:?})", id)]
 pub struct Consensus<RT: AsyncRuntime> {
     pub(super) raft: Raft<TypeConfig<RT>, StateMachine>,
+    /// What tasks wait on. It follows openraft's server metrics a moment later.
+    pub(super) changes: ServerWatch<RT>,
     pub(super) id: MemberId,
     pub(super) identity: Identity,
     pub(super) proposals: Proposals<RT>,
@@ -62,6 +64,7 @@ impl<RT: AsyncRuntime> Clone for Consensus<RT> {
     fn clone(&self) -> Self {
         Self {
             raft: self.raft.clone(),
+            changes: self.changes.clone(),
             id: self.id,
             identity: self.identity.clone(),
             proposals: self.proposals.clone(),
@@ -282,7 +285,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
 
     /// Returns the leader, as this node sees it.
     pub fn leader(&self) -> LeaderView {
-        self.watch_leader().current()
+        LeaderWatch::<RT>::new(self.raft.server_metrics()).seen
     }
 
     /// Returns the longest gap between two messages from the leader within the last one to two minutes.
@@ -292,7 +295,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
 
     /// Watches changes of the leader.
     pub fn watch_leader(&self) -> LeaderWatch<RT> {
-        LeaderWatch::new(self.raft.server_metrics())
+        LeaderWatch::new(self.changes.clone())
     }
 
     /// Returns whether this node leads and a majority confirmed this within `max_age`. An isolated leader keeps
@@ -322,8 +325,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
 
     /// Waits until openraft has stopped, and returns the error if there was one.
     pub async fn stopped(&self) -> Option<String> {
-        // The server metrics change less often than the metrics.
-        let mut server = self.raft.server_metrics();
+        let mut server = self.changes.clone();
         let metrics = self.raft.metrics();
         loop {
             if metrics.borrow_watched().running_state.is_err() || server.changed().await.is_err() {

@@ -2,8 +2,10 @@
 
 use super::type_config::TypeConfig;
 use openraft::{
-    AsyncRuntime, RaftMetrics, ServerState, async_runtime::WatchReceiver,
-    metrics::RaftServerMetrics, type_config::alias::WatchReceiverOf,
+    AsyncRuntime, RaftMetrics, ServerState,
+    async_runtime::{Watch, WatchReceiver, WatchSender as _},
+    metrics::RaftServerMetrics,
+    type_config::alias::WatchReceiverOf,
 };
 use praline_types::{LogIndex, Member, MemberId, Role, Term};
 use std::{collections::BTreeMap, time::Duration};
@@ -133,18 +135,37 @@ impl ConsensusStatus {
     }
 }
 
+/// Watches a member's role, its leader and the membership.
+pub(crate) type ServerWatch<RT> =
+    WatchReceiverOf<TypeConfig<RT>, RaftServerMetrics<TypeConfig<RT>>>;
+
+/// Returns a watch that ignores the time of the last contact with the leader. That time changes with each message, which
+/// would wake several tasks for each chain.
+pub(crate) fn without_contacts<RT: AsyncRuntime>(mut all: ServerWatch<RT>) -> ServerWatch<RT> {
+    let read = |all: &ServerWatch<RT>| {
+        let mut metrics = all.borrow_watched().clone();
+        metrics.last_leader_contact = None;
+        metrics
+    };
+    let (sender, receiver) = <RT::Watch as Watch>::channel(read(&all));
+    drop(RT::spawn(async move {
+        while all.changed().await.is_ok() {
+            sender.send_if_different(read(&all));
+        }
+    }));
+    receiver
+}
+
 /// Watches changes of the leader.
 #[derive(derive_more::Debug)]
 #[debug("LeaderWatch(seen: {:?})", seen)]
 pub struct LeaderWatch<RT: AsyncRuntime> {
-    pub(super) receiver: WatchReceiverOf<TypeConfig<RT>, RaftServerMetrics<TypeConfig<RT>>>,
+    pub(super) receiver: ServerWatch<RT>,
     pub(super) seen: LeaderView,
 }
 
 impl<RT: AsyncRuntime> LeaderWatch<RT> {
-    pub(super) fn new(
-        receiver: WatchReceiverOf<TypeConfig<RT>, RaftServerMetrics<TypeConfig<RT>>>,
-    ) -> Self {
+    pub(super) fn new(receiver: ServerWatch<RT>) -> Self {
         let seen = view(&*receiver.borrow_watched());
         Self { receiver, seen }
     }

@@ -39,7 +39,8 @@ impl<RT: AsyncRuntime> Leadership<RT> {
     pub(crate) async fn run(self) {
         let mut watch = self.consensus.watch_leader();
         loop {
-            let view = watch.current();
+            // The watch may still show a term that is over.
+            let view = self.consensus.leader();
             if view.role == Role::Leader {
                 self.lead(view.term).await;
             } else if watch.changed().await.is_none() {

@@ -15,6 +15,7 @@ use super::{MemberChange, Membership, MembershipError};
 use crate::{
     handle::Consensus,
     proposals::ProposeError,
+    status::ServerWatch,
     type_config::{EntryContent, LogId, RaftMembership, StoredMembership, TypeConfig},
 };
 use futures::{channel::oneshot, future::join_all};
@@ -23,9 +24,7 @@ use openraft::{
     async_runtime::WatchReceiver,
     errors::{ChangeMembershipError, ClientWriteError, RaftError},
     membership::RaftMembershipEdit as _,
-    metrics::RaftServerMetrics,
     raft::Precondition,
-    type_config::alias::WatchReceiverOf,
 };
 use praline_types::{
     LogIndex, Member, MemberId, Role,
@@ -46,13 +45,11 @@ const DEMOTION_TIMEOUT: Duration = Duration::from_millis(500);
 /// The interval at which a member's progress is polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
-type Server<RT> = RaftServerMetrics<TypeConfig<RT>>;
-
 /// Watches changes of the members in this node's log.
 #[derive(derive_more::Debug)]
 #[debug("MembershipWatch(seen: {:?})", seen)]
 pub struct MembershipWatch<RT: AsyncRuntime> {
-    receiver: WatchReceiverOf<TypeConfig<RT>, Server<RT>>,
+    receiver: ServerWatch<RT>,
     seen: Membership,
 }
 
@@ -102,7 +99,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
     /// Watches changes of the members.
     pub fn watch_membership(&self) -> MembershipWatch<RT> {
         MembershipWatch {
-            receiver: self.raft().server_metrics(),
+            receiver: self.changes.clone(),
             seen: Membership::default(),
         }
     }
@@ -376,7 +373,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         MembershipError::NotLeader { leader }
     }
 
-    pub(crate) fn last_log_index(&self) -> Option<LogIndex> {
+    fn last_log_index(&self) -> Option<LogIndex> {
         let metrics = self.raft().metrics();
         let metrics = metrics.borrow_watched();
         metrics.last_log_index

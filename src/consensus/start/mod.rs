@@ -47,7 +47,7 @@ use crate::{
     progress::Progress,
     proposals::Proposals,
     runtime::workers::Workers,
-    status::LeaderWatch,
+    status::{LeaderWatch, without_contacts},
     type_config::TypeConfig,
 };
 use bootstrap::Bootstrap;
@@ -157,6 +157,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
             proposals: Proposals::new(raft.clone(), failure.clone(), parts.config.max_in_flight),
             quorum: Quorum::new(raft.clone(), acks),
             changing: Arc::default(),
+            changes: without_contacts::<RT>(raft.server_metrics()),
             raft,
             id: parts.id,
             identity: identity.clone(),

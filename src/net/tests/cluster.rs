@@ -1,5 +1,7 @@
 //! Tests of consensus, network and log together, with three members on real sockets.
 
+mod leaders;
+
 use super::*;
 use praline_consensus::{
     Consensus, ConsensusConfig, ConsensusParts, MemberChange, MembershipError, MemoryLog,
@@ -372,24 +374,6 @@ async fn without_a_majority_nothing_is_committed() {
     let result = tokio::time::timeout(limit, proposal).await;
     assert!(!matches!(result, Ok(Ok(_))), "{result:?}");
     assert_eq!(cluster.nodes[&leader].list.len(), 1);
-    cluster.stop().await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn leadership_can_be_transferred() {
-    let cluster = Cluster::new(3, false, slow_machine()).await;
-    let old = cluster.leader().await;
-    let mut watch = cluster.at(old).watch_leader();
-    let to = (1..=3).find(|id| *id != old).unwrap();
-    cluster.at(old).transfer_leadership_to(to).await.unwrap();
-    let limit = STEP_TIMEOUT;
-    tokio::time::timeout(limit, async {
-        while watch.changed().await.unwrap().leader != Some(to) {}
-    })
-    .await
-    .unwrap();
-    cluster.write("there".to_owned()).await;
-    cluster.all_hold(1).await;
     cluster.stop().await;
 }
 
