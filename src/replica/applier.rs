@@ -86,7 +86,7 @@ impl Applier {
             let envelope = Envelope::decode(&payload.0).map_err(fatal)?;
             self.check_history(&envelope.entry)?;
             let history = &*self.shared.archive;
-            let is_long = envelope.is_long();
+            let is_long = chain.takes_long(&envelope);
             let applied = block_in_place_if(is_long, || {
                 chain.apply_envelope(&envelope, digest, at, history)
             })

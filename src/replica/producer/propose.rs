@@ -113,7 +113,7 @@ impl Producer {
             applied: self.shared.last_point(),
         };
         let envelope = Envelope { entry, extension };
-        let is_long = envelope.is_long();
+        let is_long = tip.chain().takes_long(&envelope);
         let Ok(bytes) = block_in_place_if(is_long, || envelope.encode()) else {
             return refuse_without_leader(replies, continues);
         };

@@ -18,6 +18,9 @@ use std::sync::Arc;
 /// refuses it there; `Cheat::FurtherSnapshot` removes none.
 pub const SNAPSHOTS_MAX: usize = 16_384;
 
+/// The number of blocks, and of snapshots, that may follow a recent snapshot.
+const RECENT_MAX: u64 = 16;
+
 /// The advice in each refusal of a snapshot.
 pub const DROP_SNAPSHOTS: &str = "drop old ones with `evm_dropSnapshot(ID, {\"before\": true})` or `praline snapshot drop ID --before`";
 
@@ -154,6 +157,19 @@ fn pool_size(pool: &Pool) -> usize {
 }
 
 impl crate::Chain {
+    /// Returns whether a revert to a snapshot has little to remove, as after a usual test.
+    pub(crate) fn is_recent_snapshot(&self, id: u64) -> bool {
+        self.snapshots.live.get(&id).is_some_and(|snapshot| {
+            let blocks = self
+                .head
+                .header
+                .number
+                .abs_diff(snapshot.head.header.number);
+            snapshot.state.is_some()
+                && blocks.max(self.snapshots.next_id.abs_diff(id)) <= RECENT_MAX
+        })
+    }
+
     /// Checks that a snapshot with the current pool fits into the checkpoints.
     pub(super) fn check_snapshot_room(&self, limit: crate::limits::Limit) -> Result<(), Rejection> {
         if pool_size(&self.pool) == 0 {
@@ -189,12 +205,22 @@ impl crate::Chain {
 
 #[cfg(test)]
 mod tests {
-    use super::SNAPSHOTS_MAX;
+    use super::{RECENT_MAX, SNAPSHOTS_MAX};
     use crate::{
         command::{Cheat, Outcome},
         spec::Hardfork,
         testing::{TestNode, spec},
     };
+
+    #[test]
+    fn a_snapshot_is_recent_until_many_follow_it() {
+        let mut node = TestNode::new(spec(Hardfork::LATEST));
+        for _ in 0..=RECENT_MAX {
+            node.cheat(Cheat::Snapshot);
+        }
+        let recent = [1, 2, 100].map(|id| node.chain.is_recent_snapshot(id));
+        assert_eq!(recent, [false, true, false]);
+    }
 
     #[test]
     fn no_snapshot_is_dropped_to_make_room() {

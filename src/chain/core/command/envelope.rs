@@ -1,9 +1,9 @@
 //! Carries the kinds of entries that are newer than version 0.2.0.
 //!
-//! [`Write`], [`Body`](super::Body) and [`Cheat`] are released types and the log's format, so they never grow. A new
+//! [`Write`], [`Body`] and [`Cheat`] are released types and the log's format, so they never grow. A new
 //! kind is a variant of [`Extension`]. It reaches the leader as a [`Command`], and is logged in an [`Envelope`].
 
-use super::{Cheat, CodecError, Entry, Write};
+use super::{Body, Cheat, CodecError, Entry, Write};
 use crate::{
     Applied, ApplyError, BlockRules, Chain, Rejection,
     appendix::identity::Identity,
@@ -57,7 +57,7 @@ pub enum Extension {
     Identity(Identity),
     /// The encoded call traces of loaded blocks, by number. They do not change the chain, and go to its archive.
     Traces(Vec<(u64, Bytes)>),
-    /// Replaces as many of the newest blocks. Unlike [`Body::Rewind`](super::Body::Rewind), it leaves the settings for
+    /// Replaces as many of the newest blocks. Unlike [`Body::Rewind`], it leaves the settings for
     /// the next block alone. The leader makes it of a [`Write::Reorg`].
     Reorg(Vec<ProposedBlock>),
     /// A change by a chaos URL.
@@ -258,6 +258,15 @@ impl Chain {
             Extension::Refresh(refresh) | Extension::RefreshOnward(refresh) => {
                 self.try_refresh(refresh).map(drop)
             }
+        }
+    }
+
+    /// Returns whether applying an envelope to this chain may take more than some milliseconds.
+    #[doc(hidden)]
+    pub fn takes_long(&self, envelope: &Envelope) -> bool {
+        match (&envelope.entry.body, &envelope.extension) {
+            (Body::Cheat(Cheat::Revert { id }), None) => !self.is_recent_snapshot(*id),
+            _ => envelope.is_long(),
         }
     }
 
