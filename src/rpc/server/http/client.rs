@@ -48,9 +48,10 @@ pub(crate) fn caller(
     });
     let client = of(headers, link.is_local, is_own_page);
     let is_foreign = is_foreign(headers, client);
+    let is_forwarded = client != Client::Local && is_forwarded(headers);
     let place = if is_foreign {
         Group::ForeignPages
-    } else if link.is_local && !is_forwarded(headers) {
+    } else if link.is_local && !is_forwarded {
         Group::Local
     } else {
         Group::Remote
@@ -69,7 +70,7 @@ pub(crate) fn caller(
         quota: Arc::clone(quota),
         session: None,
         server_url: server_url(headers),
-        is_forwarded: is_forwarded(headers),
+        is_forwarded,
         front: link.front,
         attempt: None,
         gathered: None,

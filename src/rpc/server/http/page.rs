@@ -92,6 +92,8 @@ pub(super) fn find(
 
 /// Returns the script or style at a path. They are the same on every node, so they need no token.
 pub(super) fn asset(path: &str) -> Option<&'static File> {
+    // Every request asks, and preparing the search costs more than this check.
+    let path = Some(path).filter(|path| path.len() > DIGEST.len())?;
     let (before, name) = path.rsplit_once(DIGEST)?;
     let name = name.strip_prefix('/')?;
     (FILES.iter()).find(|file| file.name == name && before.ends_with("/page/"))

@@ -55,7 +55,8 @@ enum Route {
 
 /// Returns the chain and the route of a request, if it is for an explorer.
 fn find<'a>(request: &'a Request<Incoming>, shared: &Shared) -> Option<(Target<'a>, Route)> {
-    let path = request.uri().path();
+    // The searches would add a twentieth to a plain read.
+    let path = Some(request.uri().path()).filter(|path| *path != "/")?;
     let (base, route) = if let Some((base, rest)) = path.rsplit_once("/v2/contract/") {
         (base, Route::Contract(rest.to_owned()))
     } else if let Some((base, rest)) = path.rsplit_once("/v2/verify/") {
