@@ -43,6 +43,11 @@ impl<'a> Effect<'a> {
 
     /// Returns the offsets of a function's own suspects. A `require` or `revert` stands for its arguments.
     fn suspects(self, source: &Source, function: &Function) -> Vec<usize> {
+        // Most functions have none, which their text shows much sooner than their tokens.
+        let text = source.text.get(function.range.clone()).unwrap_or_default();
+        if matches!(self, Self::Named(wanted) | Self::Reason(wanted) if !text.contains(wanted)) {
+            return Vec::new();
+        }
         let (mut suspects, mut keyword) = (Vec::new(), None);
         for (at, token) in source.body_tokens(function) {
             match token {
