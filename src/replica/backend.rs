@@ -160,6 +160,7 @@ impl Backend for Replica {
         );
         clocks
             .chain(pruning.into_iter().filter(|_| self.0.log.view().leads()))
+            .chain(shared.chains.iter().flat_map(|set| set.shortages(shared)))
             .collect()
     }
 

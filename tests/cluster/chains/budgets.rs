@@ -165,6 +165,8 @@ async fn the_chain_that_fills_a_budget_is_refused_and_a_small_one_goes_on() {
                 .await
                 .contains(key)
         );
+        let status = node.ask("cluster_status", json!([])).await;
+        assert!(status["warnings"].to_string().contains(key), "{status}");
         node.stop().await;
 
         let mut node =

@@ -96,6 +96,23 @@ impl ChainSet {
         )
     }
 
+    fn disk_shortage(&self, bytes_max: u64) -> String {
+        format!(
+            "the named chains store {} bytes, and the limit is {bytes_max} (`cluster.chains_disk_bytes_max`); `praline chain list` \
+             shows the largest ones",
+            self.ledger.total().disk_bytes
+        )
+    }
+
+    /// Describes the budgets that are exceeded.
+    pub(crate) fn shortages(&self, main: &Shared) -> Vec<String> {
+        let bytes_max = main.policy.in_force().chains_disk_bytes_max;
+        let is_full = self.ledger.total().disk_bytes > bytes_max;
+        let disk = is_full.then(|| self.disk_shortage(bytes_max));
+        let memory = self.exceeds_memory(0).then(|| self.memory_shortage());
+        disk.into_iter().chain(memory).collect()
+    }
+
     /// Refuses to let a chain grow beyond a budget. Without a number, the growth may use the reserves.
     pub(in crate::chains) fn check_growth(
         &self,
@@ -111,11 +128,7 @@ impl ChainSet {
             .cost;
         let disk_bytes_max = shared.policy.in_force().chains_disk_bytes_max;
         let shortage = if !self.ledger.fits(DISK, (own.disk_bytes, 0), disk_bytes_max) {
-            format!(
-                "the named chains store {} bytes, and the limit is {disk_bytes_max} (`cluster.chains_disk_bytes_max`); `praline chain \
-                 list` shows the largest ones",
-                self.ledger.total().disk_bytes
-            )
+            self.disk_shortage(disk_bytes_max)
         } else if !self.ledger.fits(
             MEMORY,
             (own.memory_bytes, 0),
