@@ -160,7 +160,7 @@ pub enum NodeError {
     /// The chain in the directory differs from the config.
     #[error(
         "the chain in `{}` was made with {what} {made}, and {config} asks for {asked}: ask for the same, or choose another \
-         `--data-dir`",
+         `--data-dir`. That value may also come from a flag or an environment variable",
         path.display()
     )]
     OtherChain {

@@ -84,7 +84,7 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
     ("Chain", Of::Cluster, &[
         ("chain.chain_id fork.own_chain_id", "--chain-id <ID>", "Chain id [default: 31337, or the forked network's id]"),
         ("chain.network_id fork.own_network_id", "-i --network-id <ID>", "Result of net_version [default: the chain id]"),
-        ("chain.hardfork fork.rules", "-k --hardfork <FORK>", "Hardfork, from frontier to amsterdam, for example cancun. Upgrade names such as pectra and fusaka work too [default: latest]"),
+        ("chain.hardfork fork.rules", "-k --hardfork <FORK>", "Hardfork, from frontier to amsterdam, for example cancun. Upgrade names such as pectra and fusaka work too. A stored chain keeps its hardfork [default: latest]"),
         ("chain.network", "--network <NAME>", "Network family: ethereum, optimism (L1 fee, deposits) or arbitrum [default: ethereum, or the forked network's family]"),
         ("chain.network=optimism", "--optimism", "The same as `--network optimism`"),
         ("chain.genesis_file chain.genesis_as=geth", "--genesis <FILE>", "Start from a geth genesis.json, which sets the chain id, the hardforks and the whole initial state"),
