@@ -9,17 +9,15 @@
 import { execFile } from 'node:child_process';
 import { appendFileSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs, promisify } from 'node:util';
 import { praline } from '../../tests/clients/lib/serve.mjs';
 import { withServer } from './server.mjs';
+import { rest } from './usage.mjs';
 import { choose, titleOf, workloads } from './workloads.mjs';
 
 const FAILING_RATIO = 1.1;
 const VALGRIND = ['valgrind', '--tool=callgrind', '--instr-atstart=no', '--callgrind-out-file=counts'];
 const FLAGS = ['--nodes', '1', '--ephemeral', '--write-timeout', '60000'];
-/** A node writes its archive once a second. That work belongs to the requests before it. */
-const REST_MS = 1500;
 
 const { values, positionals } = parseArgs({ options: { quick: { type: 'boolean' } }, allowPositionals: true });
 const [earlier, ...names] = positionals;
@@ -35,10 +33,10 @@ const count = (program, workload, size) =>
     const options = { env: { ...process.env, TMPDIR: folder }, timeout: 120_000 };
     const control = (/** @type {string[]} */ ...words) => promisify(execFile)('vgdb', [`--pid=${pid}`, ...words], options);
     const work = await workload.prepare(url, size);
-    await sleep(REST_MS);
+    await rest(pid);
     await control('instrumentation', 'on');
     await work();
-    await sleep(REST_MS);
+    await rest(pid);
     await control('dump');
     const total = Number(/^totals: (\d+)/m.exec(readFileSync(join(folder, 'counts.1'), 'utf8'))?.[1]);
     if (!total) throw new Error(`valgrind has counted nothing for ${program}`);

@@ -6,17 +6,15 @@
 // server uses when idle. `--quick` takes one round at a tenth of each size. A full run fails if tracing a block that is ten times as
 // large costs Praline more than 15 times as much. Linux only.
 
-import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { foundry, praline } from '../../tests/clients/lib/serve.mjs';
-import { threadsCpuMs } from '../growth/node.mjs';
 import { withServer } from './server.mjs';
+import { rest, usage } from './usage.mjs';
 import { choose, titleOf } from './workloads.mjs';
 
 const TENFOLD_COST_MAX = 15;
-const TICK_MS = 10;
 const DEFAULT_COMMAND = [resolve(praline), '--write-timeout', '60000'];
 const TARGETS = {
   anvil: [foundry('anvil'), '--no-request-size-limit'],
@@ -31,29 +29,6 @@ if (!Number.isInteger(rounds) || rounds < 1) {
   process.exit(2);
 }
 const chosen = choose(positionals);
-
-/** Returns a process's own count of its CPU time, which has steps of a tick. */
-function processCpuMs(/** @type {number} */ pid) {
-  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').replace(/.*\) /, '').split(' ');
-  return (Number(fields[11]) + Number(fields[12])) * TICK_MS;
-}
-
-/** @type {(pid: number, work: () => Promise<unknown>) => Promise<{cpuMs: number, wallMs: number}>} */
-async function usage(pid, work) {
-  const threads = new Map();
-  const [exact, coarse, start] = [threadsCpuMs(pid, threads), processCpuMs(pid), performance.now()];
-  await work();
-  // The sum over the threads misses those that have ended meanwhile. The process's two counters are each up to a tick off.
-  const cpuMs = Math.max(threadsCpuMs(pid, threads) - exact, processCpuMs(pid) - coarse - 2 * TICK_MS);
-  return { cpuMs, wallMs: performance.now() - start };
-}
-
-/** Waits until the server has written its archive, which Praline does once a second. */
-async function rest(/** @type {number} */ pid) {
-  await sleep(1100);
-  for (let attempt = 0; attempt < 300; attempt += 1) if ((await usage(pid, () => sleep(200))).cpuMs < 25) return;
-  throw new Error('the server stays busy without requests');
-}
 
 /** @type {(command: string[], workload: import('./workloads.mjs').Workload, size: number) => Promise<number>} */
 const cost = (command, workload, size) =>
