@@ -141,7 +141,8 @@ impl Cluster {
             });
             let consensus = process.consensus;
             let change = MemberChange::Remove(member(id).name);
-            let done = within_process(process.owner, REQUEST_TIMEOUT, async move {
+            // A busy leader completes the removal after `reconcile`, so the operator must still be waiting then.
+            let done = within_process(process.owner, LEADER_LIMIT, async move {
                 consensus.change_members(&change, false).await
             })
             .await;
@@ -194,7 +195,7 @@ async fn within_process<E: 'static>(
             let _ = sender.send(result.is_ok());
         }
     });
-    match select(receiver, Timer::after(REQUEST_TIMEOUT)).await {
+    match select(receiver, Timer::after(REQUEST_TIMEOUT.max(hang_up_after))).await {
         Either::Left((Ok(done), _)) => done,
         _ => false,
     }

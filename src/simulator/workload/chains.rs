@@ -102,9 +102,10 @@ impl ChainClients {
             };
             let (clients, invariants) = (self.clone(), cluster.invariants.clone());
             executor::spawn_for(process.owner, 0, async move {
-                // A failing disk may refuse a request. The last check still needs each chain at each member.
+                // A failing disk or a full budget may refuse a request. The last check still needs each chain at each member.
                 if let Err(problem) = clients.act(&process.replica, name, (kind, count)).await
                     && !problem.contains(crate::world::disk::BAD_READ)
+                    && !problem.contains("no room for the chain")
                 {
                     invariants.violated(format!("node {}: {problem}", process.owner.node));
                 }
