@@ -175,8 +175,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         consensus.serve(parts.spool, identity.clone(), parts.members.clone());
         consensus.spawn_leader_tasks(&parts.config, &parts.members);
         if !is_complete {
-            let by_majority = parts.config.bootstrap_majority;
-            consensus.bootstrap(parts.members, parts.marker, identity, prior, by_majority);
+            consensus.bootstrap(parts.members, parts.marker, identity, prior, &parts.config);
         } else if let Some(lease) = earlier_lease {
             let (raft, voting) = (consensus.raft.clone(), consensus.voting.clone());
             drop(RT::spawn(wait_for_lease(raft, lease, term, voting)));
@@ -200,7 +199,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         marker: Arc<dyn RecoveryMarker>,
         identity: Identity,
         prior: PriorState,
-        majority_starts: bool,
+        config: &ConsensusConfig,
     ) {
         let bootstrap = Bootstrap {
             raft: self.raft.clone(),
@@ -212,7 +211,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
             failure: self.failure.clone(),
             identity,
             prior,
-            majority_starts: majority_starts
+            majority_starts: config.bootstrap_majority
                 || failpoint::is_enabled(Failpoint::MajorityBootstraps),
             waiting: self.waiting.clone(),
             lease: self.lease.duration(),
