@@ -87,7 +87,7 @@ struct Arguments {
 const USAGE: &str = "\
 usage: versus_anvil [--quick] [--rounds N] [--targets A,B,…] [--data DIR] [--praline PROGRAM] [--anvil PROGRAM]
                     [--baseline PROGRAM]
-targets: anvil, hardhat, ephemeral, single, three, processes; and plain, which is anvil without options";
+targets: anvil, hardhat, ephemeral, single, default, three, processes; and plain, which is anvil without options";
 
 /// A project with Hardhat 2.
 const HARDHAT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/projects/hardhat2");

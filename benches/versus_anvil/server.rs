@@ -48,27 +48,31 @@ pub(crate) enum Kind {
     Hardhat,
     Ephemeral,
     Single,
+    /// `praline` without options: three nodes that do not sync their files.
+    Default,
     Three,
     Processes,
 }
 
 impl Kind {
-    pub(crate) const ALL: [Self; 7] = [
+    pub(crate) const ALL: [Self; 8] = [
         Self::Plain,
         Self::Anvil,
         Self::Hardhat,
         Self::Ephemeral,
         Self::Single,
+        Self::Default,
         Self::Three,
         Self::Processes,
     ];
 
     /// The targets that are compared by default.
-    pub(crate) const USUAL: [Self; 6] = [
+    pub(crate) const USUAL: [Self; 7] = [
         Self::Anvil,
         Self::Hardhat,
         Self::Ephemeral,
         Self::Single,
+        Self::Default,
         Self::Three,
         Self::Processes,
     ];
@@ -81,6 +85,7 @@ impl Kind {
             Self::Hardhat => "hardhat",
             Self::Ephemeral => "ephemeral",
             Self::Single => "single",
+            Self::Default => "default",
             Self::Three => "three",
             Self::Processes => "processes",
         }
@@ -94,6 +99,7 @@ impl Kind {
             Self::Hardhat => "Hardhat's node",
             Self::Ephemeral => "1 node, in memory",
             Self::Single => "1 node",
+            Self::Default => "default command",
             Self::Three => "3 nodes",
             Self::Processes => "3 processes",
         }
@@ -119,7 +125,7 @@ impl Kind {
     }
 
     fn nodes(self) -> u16 {
-        if matches!(self, Self::Three | Self::Processes) {
+        if matches!(self, Self::Default | Self::Three | Self::Processes) {
             3
         } else {
             1
@@ -285,6 +291,7 @@ fn commands(kind: Kind, programs: &Programs, dir: &Path, port: u16) -> Vec<Comma
         }
         Kind::Ephemeral => praline("1", &["--ephemeral"]),
         Kind::Single => praline("1", &["--data-dir", "data"]),
+        Kind::Default => praline("3", &[]),
         Kind::Three => praline("3", &["--data-dir", "data"]),
         Kind::Processes => {
             fs::write(dir.join("cluster.toml"), cluster_config(port)).unwrap();
