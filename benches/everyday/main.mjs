@@ -56,7 +56,9 @@ for (const workload of chosen) {
     for (let round = 0; round < rounds; round += 1) {
       for (const { command, samples } of targets) {
         const isLeftOut = command === TARGETS.anvil && size > (workload.anvilMax ?? Infinity);
-        samples.push(isLeftOut ? NaN : await cost(command, workload, size));
+        const measure = () => cost(command, workload, size);
+        // anvil 1.7.1 sometimes loses the transaction that follows a revert. A failure of Praline ends the run.
+        samples.push(isLeftOut ? NaN : await (command === TARGETS.anvil ? measure().catch(measure).catch(measure) : measure()));
       }
     }
     const [anvil, ...own] = targets.map(({ samples }) => median(samples));
