@@ -39,7 +39,6 @@ use praline_replica::{
     assemble::{AssembleError, ConsensusSetup, OpenedMember},
     environment::Environment,
     faults::{Control, Faults, FaultyTransport},
-    follow_members,
     upstream::Upstream,
 };
 use praline_types::MemberId;
@@ -132,14 +131,12 @@ pub(super) async fn assemble(
         cluster: record,
         workers: workers(process.engine),
     };
-    let application = Box::new(prepared.applier());
-    let starting = opened.start_consensus(setup, application);
+    let starting = praline_native::start_consensus(opened, setup);
     let started = within(process.engine, group, starting).await;
     let started = started.map_err(|error| failed(error.into()))?;
     let members = replica_config(config, member);
-    let on_change = connection_updates(faults.clone(), net.clone());
-    follow_members(started.consensus(), members, &environment, on_change);
-    let running = started.run(replica_config(config, member), &environment);
+    let on_change = Box::new(connection_updates(faults.clone(), net.clone()));
+    let running = praline_native::start_replica(started, members, &environment, on_change);
     let (replica, consensus) = (running.replica, running.consensus);
 
     let key = signer(config, me).map_err(failed)?;

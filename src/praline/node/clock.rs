@@ -84,11 +84,11 @@ impl Environment for SystemEnvironment {
     }
 
     fn sleep(&self, duration: Duration) -> BoxFuture<'static, ()> {
-        Box::pin(tokio::time::sleep(duration))
+        praline_native::sleep(duration)
     }
 
     fn spawn(&self, task: BoxFuture<'static, ()>) {
-        tokio::spawn(task);
+        praline_native::spawn(task);
     }
 
     fn spawn_producer(&self, task: BoxFuture<'static, ()>) {

@@ -78,7 +78,8 @@ impl MemberStorage<Tokio> for NodeStorage {
         if let Some(path) = self.log() {
             remove_unused(&path)?;
         }
-        Ok(self.log().map(|path| DiskLog::open(&path)).transpose()?)
+        let log = self.log().map(|path| praline_native::open_log(&path));
+        Ok(log.transpose()?)
     }
 
     fn remove_log(&self) -> io::Result<()> {

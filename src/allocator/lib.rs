@@ -1,4 +1,9 @@
 //! The program's allocator, and the return of its free memory to the system.
+//!
+//! As a crate of its own, it is optimized even where `praline` is not. Only `main.rs` may name it, because that links
+//! it, and a program that uses Praline as a library chooses its own allocator.
+
+#![doc(hidden)]
 
 use std::{thread, time::Duration};
 
@@ -9,7 +14,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 const INTERVAL: Duration = Duration::from_millis(500);
 
 /// Lets an idle process shrink. By itself, mimalloc returns free pages only while it is busy.
-pub(crate) fn release_regularly() {
+pub fn release_regularly() {
     // A free page is kept for one second instead of four.
     mimalloc::option_set(mimalloc::sys::mi_option_arena_purge_mult, 1);
     // Without this thread the process only stays larger.

@@ -1,0 +1,59 @@
+//! Compiles the generic code that each write runs, above all Raft, for tokio. It is not for users.
+//!
+//! Generic code is compiled in the crate that names its types. Here it is optimized while `rpc` compiles, and so the
+//! `praline` crate, which compiles last, needs no optimization.
+//!
+//! *Invariant.* No function here is generic, inlined or `async`, because its caller would then compile it.
+
+#![doc(hidden)]
+
+use futures::future::BoxFuture;
+use praline_consensus::disk::{DiskLog, LogError};
+use praline_net::Tokio;
+use praline_replica::{
+    MembersChange, ReplicaConfig,
+    assemble::{AssembleError, ConsensusSetup, OpenedMember, RunningMember, StartedMember},
+    environment::Environment,
+    follow_members,
+};
+use std::{path::Path, sync::Arc, time::Duration};
+
+/// Opens the log in a directory, or creates it.
+#[inline(never)]
+pub fn open_log(path: &Path) -> Result<DiskLog<Tokio>, LogError> {
+    DiskLog::open(path)
+}
+
+/// Starts a member's consensus, which applies its entries to the member's chains.
+#[inline(never)]
+pub fn start_consensus(
+    opened: OpenedMember<Tokio>,
+    setup: ConsensusSetup,
+) -> BoxFuture<'static, Result<StartedMember<Tokio>, AssembleError>> {
+    let application = Box::new(opened.prepared().applier());
+    Box::pin(opened.start_consensus(setup, application))
+}
+
+/// Starts a member's replica, and calls `on_change` whenever the members change.
+#[inline(never)]
+pub fn start_replica(
+    started: StartedMember<Tokio>,
+    config: ReplicaConfig,
+    environment: &Arc<dyn Environment>,
+    on_change: Box<dyn Fn(MembersChange) + Send + Sync>,
+) -> RunningMember<Tokio> {
+    follow_members(started.consensus(), config.clone(), environment, on_change);
+    started.run(config, environment)
+}
+
+/// Runs a task on the current runtime.
+#[inline(never)]
+pub fn spawn(task: BoxFuture<'static, ()>) {
+    tokio::spawn(task);
+}
+
+/// Waits for a time.
+#[inline(never)]
+pub fn sleep(duration: Duration) -> BoxFuture<'static, ()> {
+    Box::pin(tokio::time::sleep(duration))
+}
