@@ -54,7 +54,21 @@ build() {
 }
 
 notices() {
-    node scripts/notices.mjs >"$out/notices.part"
+    local version=0.9.3 log
+    local about="$target_dir/about-$version"
+    if [[ ! -x $about/bin/cargo-about ]]; then
+        echo "building cargo-about, which takes a few minutes" >&2
+        CARGO_PROFILE_RELEASE_OPT_LEVEL=1 CARGO_PROFILE_RELEASE_LTO=off \
+            cargo install --quiet --locked --features cli --root "$about" --target-dir "$about/build" "cargo-about@$version"
+    fi
+    cargo fetch --quiet --locked
+    log=$("$about/bin/cargo-about" generate --frozen --fail --workspace --features praline/js-tracer --config scripts/notices/about.toml \
+        --output-file "$out/notices.part" scripts/notices/template.hbs 2>&1) || { echo "$log" >&2 && exit 1; }
+    # cargo-about only warns when it leaves out a file whose checksum differs. Its settings cannot tell a crate's versions apart.
+    if grep -E 'WARN|ERROR' <<<"$log" | grep -v 'curve25519-dalek 5\.' >&2; then
+        echo "the licence notices are incomplete; update scripts/notices/about.toml" >&2
+        exit 1
+    fi
     mv "$out/notices.part" "$out/LICENSE-THIRD-PARTY"
 }
 

@@ -36,6 +36,7 @@ jobs:
         with:
           path: |
             ~/.cargo/registry
+            target/about-*/bin
             target/debug/.fingerprint
             target/debug/build
             target/debug/deps

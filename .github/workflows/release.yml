@@ -38,9 +38,6 @@ jobs:
     runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v6
-      - uses: actions/setup-node@v6
-        with:
-          node-version: 24
       - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
       - uses: taiki-e/install-action@v2
         with:

@@ -14,14 +14,13 @@
 # Three nodes in three containers: compose.yaml.
 
 FROM rust:1.95-slim-bookworm AS build
-# The C libraries of the EVM (secp256k1, blst, c-kzg) are compiled from their sources, and Node collects the
-# licence notices. Any version of these tools works.
+# The C libraries of the EVM (secp256k1, blst, c-kzg) are compiled from their sources. Any version of these tools works.
 # hadolint ignore=DL3008
 RUN apt-get update \
-    && apt-get install --yes --no-install-recommends gcc libc6-dev make nodejs perl \
+    && apt-get install --yes --no-install-recommends gcc libc6-dev make perl \
     && rm -rf /var/lib/apt/lists/*
 WORKDIR /praline
-COPY Cargo.toml Cargo.lock .deny.toml LICENSE-* ./
+COPY Cargo.toml Cargo.lock LICENSE-* ./
 COPY src src
 COPY benches benches
 COPY chain-config chain-config

@@ -18,7 +18,8 @@ function assertNotices(folder) {
   assert.match(notices, /Copyright .* Tokio Contributors/);
   assert.match(notices, /Copyright .* Pieter Wuille/, 'a bundled C library');
   assert.match(notices, /^boa_engine /m, 'a feature of releases');
-  assert.doesNotMatch(notices, /^alloy-node-bindings /m, 'only tests use it');
+  assert.match(notices, /^wasm-bindgen /m, 'the node for tabs');
+  assert.match(notices, /^windows-sys /m, 'another system');
 }
 
 test('the npm package with the binaries has the notices of their libraries', () => {
