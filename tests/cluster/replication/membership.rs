@@ -213,7 +213,7 @@ async fn writes_without_a_majority_are_refused_with_the_missing_members() {
 
 #[tokio::test]
 async fn invalid_new_members_are_refused_with_the_reason() {
-    let cluster = three().await;
+    let cluster = Cluster::three().await;
     let status = cluster.nodes[1].ask("cluster_status", json!([])).await;
     let first = &status["members"][0];
     // The public key of RFC 8032, 7.1, test 1.
@@ -289,7 +289,7 @@ async fn invalid_new_members_are_refused_with_the_reason() {
 
 #[tokio::test]
 async fn the_leadership_is_transferred_to_the_named_member() {
-    let cluster = three().await;
+    let cluster = Cluster::three().await;
     for round in 0..6 {
         let to = (cluster.leader().await + 1) % 3;
         let name = cluster.nodes[to].name.clone();
