@@ -38,15 +38,17 @@ test('a leader that is cut off is replaced, and follows when it is back', async 
 test('a busy tab is shown as late', async () => {
   const busy = (await leaderOf(tabs[0]) + 1) % 3;
   const viewer = tabs[(busy + 1) % 3];
-  await rpc(viewer, 'evm_setBlockGasLimit', '0x11e1a300'); // a call may use as much: 300 million
+  await rpc(viewer, 'evm_setBlockGasLimit', '0x11e1a300');
+  await rpc(viewer, 'evm_mine'); // a call may use as much gas as the latest block: 300 million
   await viewer.show(); // hidden pages do not draw
   const calls = tabs[busy].evaluate(async () => {
     // Each call takes half a second or more on any machine, and far less than the silence of a closed tab.
-    for (let gas = 1e6; !window.isSeen; ) {
-      const params = [{ data: '0x5b600056', gas: `0x${gas.toString(16)}` }, 'latest']; // JUMPDEST PUSH1 0 JUMP
+    for (let gas = 1e6, isLong = false; !window.isSeen; isLong = !isLong) {
+      // Calls of one length could end in step with the tab's reports, which would then seem punctual.
+      const params = [{ data: '0x5b600056', gas: `0x${(isLong ? 1.5 * gas : gas).toString(16)}` }, 'latest']; // JUMPDEST PUSH1 0 JUMP
       const start = performance.now();
       await window.ethereum.request({ method: 'eth_call', params }).catch(() => {});
-      if (performance.now() - start < 500) gas = Math.min(2 * gas, 300e6);
+      if (performance.now() - start < 500) gas = Math.min(2 * gas, 200e6);
     }
   });
   try {
