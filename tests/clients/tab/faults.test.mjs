@@ -10,6 +10,8 @@ let tabs;
 before(async () => {
   cluster = await TabCluster.start();
   tabs = await cluster.openAll();
+  // A member can only replace the leader once it has the log's first entry, which lists the members.
+  for (const tab of tabs) await tab.until(() => window.ethereum.request({ method: 'eth_blockNumber' }));
 });
 
 after(() => cluster?.stop());
