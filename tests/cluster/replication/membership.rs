@@ -281,10 +281,32 @@ async fn invalid_new_members_are_refused_with_the_reason() {
         again["id"].as_u64() > id.as_u64(),
         "a number is never used again"
     );
+    // `cluster_members` shows a node's own log, which a read brings up to date.
+    cluster.nodes[1].head().await;
     assert_eq!(
         role(&cluster, 1, "node4").await.as_deref(),
         Some("follower")
     );
+}
+
+#[tokio::test]
+async fn a_follower_that_lags_knows_the_id_of_a_new_member() {
+    let mut cluster = Cluster::planned(&Options::default());
+    for node in &mut cluster.nodes {
+        node.launch_with(&["--allow-faults"]);
+    }
+    for node in &mut cluster.nodes {
+        node.until_listening().await;
+    }
+    write_and_read(&cluster, 0).await;
+    let leader = &cluster.nodes[cluster.leader().await];
+    let follower = &cluster.nodes[cluster.follower().await];
+    let delay = json!([300, {"to": [follower.name]}]);
+    leader.ask("cluster_delay", delay).await;
+    let url = format!("enode://{}@127.0.0.1:2", identity(3).1);
+    let added = leader.ask("cluster_addMember", json!([url])).await;
+    let removed = follower.ask("cluster_removeMember", json!([added["id"]]));
+    assert_eq!(removed.await, true);
 }
 
 #[tokio::test]

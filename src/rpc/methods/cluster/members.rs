@@ -126,15 +126,22 @@ impl Argument for NewMember {
     }
 }
 
+/// Returns this node's status once it has every change that another node may have acknowledged.
+async fn current_status(call: &Call) -> Result<ClusterStatus, RpcError> {
+    call.chain().await?;
+    Ok(call.backend.status())
+}
+
 /// Adds a member, as a voter or as a learner.
 pub(super) async fn add(
     call: &Call,
     new: NewMember,
     voter: bool,
 ) -> Result<(MemberId, Member), RpcError> {
-    let name = new
-        .name
-        .unwrap_or_else(|| free_name(&call.backend.status()));
+    let name = match new.name {
+        Some(name) => name,
+        None => free_name(&current_status(call).await?),
+    };
     let member = Member {
         name,
         public_key: new.public_key,
@@ -178,11 +185,13 @@ impl Argument for MemberKey {
 }
 
 impl MemberKey {
-    fn name(self, status: &ClusterStatus) -> Result<String, RpcError> {
+    async fn name(self, call: &Call) -> Result<String, RpcError> {
         let id = match self {
             Self::Name(name) => return Ok(name),
             Self::Id(id) => id,
         };
+        // In an older status, the id could be missing, or have a name that a new member has taken since.
+        let status = current_status(call).await?;
         let member = status.members.iter().find(|member| member.id == id);
         member
             .map(|member| member.member.name.clone())
@@ -195,7 +204,7 @@ impl MemberKey {
 
 /// Promotes a learner that has caught up with the log.
 pub(super) async fn promote_member(call: Call, member: MemberKey) -> RpcResult {
-    let name = member.name(&call.backend.status())?;
+    let name = member.name(&call).await?;
     let change = MemberChange::Promote(name);
     call.backend.change_members(change).await?;
     Ok(Json::bool(true))
@@ -203,7 +212,7 @@ pub(super) async fn promote_member(call: Call, member: MemberKey) -> RpcResult {
 
 /// Removes a member, and revokes the access of its key.
 pub(super) async fn remove_member(call: Call, member: MemberKey) -> RpcResult {
-    let name = member.name(&call.backend.status())?;
+    let name = member.name(&call).await?;
     let change = MemberChange::Remove(name);
     call.backend.change_members(change).await?;
     Ok(Json::bool(true))
@@ -211,7 +220,10 @@ pub(super) async fn remove_member(call: Call, member: MemberKey) -> RpcResult {
 
 /// Transfers leadership to the given member, or to any member if none is given. Returns the new leader.
 async fn transfer_leadership_to(call: Call, to: Option<MemberKey>) -> RpcResult {
-    let to = to.map(|to| to.name(&call.backend.status())).transpose()?;
+    let to = match to {
+        Some(to) => Some(to.name(&call).await?),
+        None => None,
+    };
     let change = MemberChange::Transfer(to);
     let leader = call.backend.change_members(change).await?;
     let status = call.backend.status();
