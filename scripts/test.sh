@@ -101,11 +101,11 @@ perform() {
     browser) has_browser || ! may_install || install_packages chromium || may_skip ;;
     rust) rust_tests rust --skip upgraded ;;
     upgrade) PRALINE_OLD="${PRALINE_OLD:-$(cat "$log/old")}" rust_tests upgrade upgraded ;;
-    # The tests that are left out bound a time, or expect a particular leader.
+    # The tests that are left out bound a time, expect a particular leader, or run under job control, which takes a pause for Ctrl-Z.
     pauses)
         rust_tests pauses --skip upgraded --skip replication::heartbeats:: --skip the_largest_write_keeps_the_leader \
             --skip others_do_not_wait_for_a_slow_network --skip names_the_missing_members_at_once \
-            --skip the_leadership_is_transferred_to_the_named_member
+            --skip the_leadership_is_transferred_to_the_named_member --skip cli::terminal:: --skip manual::readme::
         ;;
     instructions) PRALINE='' scripts/bench.sh --instructions ;;
     alerts)
