@@ -27,6 +27,8 @@ pub(crate) struct Options {
     pub(crate) cluster: &'static str,
     /// Additional lines for `[storage]`.
     pub(crate) storage: &'static str,
+    /// Whether the cluster keeps the product's election timeouts.
+    pub(crate) elects_quickly: bool,
 }
 
 impl Default for Options {
@@ -35,15 +37,16 @@ impl Default for Options {
             nodes: 3,
             cluster: "",
             storage: "",
+            elects_quickly: false,
         }
     }
 }
 
 impl Options {
-    /// Returns the options for a test of elections, which keeps the product's election timeouts.
+    /// Returns the options for a test of elections.
     pub(crate) fn for_elections() -> Self {
         Self {
-            cluster: "write_timeout_ms = 30000",
+            elects_quickly: true,
             ..Self::default()
         }
     }
@@ -85,17 +88,15 @@ pub(crate) fn identity(number: u8) -> (String, String) {
 
 /// Returns the text of a config.
 pub(crate) fn config(options: &Options, first_port: u16) -> String {
-    // On a busy machine, the product's timeouts fail writes and depose leaders. A test with its own limit for writes
-    // expects the product's elections within it.
-    let patient = match options.cluster {
-        own if own.contains("write_timeout_ms") => "",
-        own if own.contains("election_timeout") || options.nodes == 1 => {
-            "write_timeout_ms = 30000\n"
-        }
-        _ => {
-            "write_timeout_ms = 30000\nelection_timeout_min_ms = 1500\nelection_timeout_max_ms = 2000\n"
-        }
-    };
+    // On a busy machine, the product's timeouts fail writes and depose leaders.
+    let mut patient = String::new();
+    if !options.cluster.contains("write_timeout_ms") {
+        patient += "write_timeout_ms = 30000\n";
+    }
+    if options.nodes > 1 && !options.elects_quickly && !options.cluster.contains("election_timeout")
+    {
+        patient += "election_timeout_min_ms = 1500\nelection_timeout_max_ms = 2000\n";
+    }
     let mut text = format!(
         "[cluster]\n{patient}{}\n[chain]\nchain_id = 31337\n[accounts]\ncount = 10\nbalance_ether = 10000\n[storage]\n{}\n",
         options.cluster, options.storage

@@ -24,6 +24,7 @@ const OPTIONS: Options = Options {
     nodes: 3,
     cluster: "chain_idle_seconds = 2",
     storage: "snapshot_interval_entries = 200",
+    elects_quickly: false,
 };
 
 /// The number of chains, and of those that clients write to during the faults.

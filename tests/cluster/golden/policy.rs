@@ -44,7 +44,7 @@ async fn the_settings_in_a_log_and_a_backup_of_0_5_0_are_read() {
     // The settings stay those of the third member, which does not start.
     cluster.edit_config(|config| {
         format!(
-            "[cluster]\nwrite_timeout_ms = 30000\n{}",
+            "[cluster]\nwrite_timeout_ms = 30000\nelection_timeout_min_ms = 1500\nelection_timeout_max_ms = 2000\n{}",
             &config[config.find("[[member]]").unwrap()..config.find("[chains.").unwrap()]
         )
     });

@@ -12,12 +12,18 @@ use std::{
 const BOB: &str = "0x70997970c51812dc3a010c7d01b50e0d17dc79c8";
 const ALICE: &str = "0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266";
 
-/// Starts a cluster of three that allows fault injection.
+/// Starts a cluster for faults that depose the leader. Refused writes fail fast.
 async fn three() -> Cluster {
-    let mut cluster = Cluster::planned(&Options {
+    with_faults(&Options {
         cluster: "write_timeout_ms = 3000",
-        ..Options::default()
-    });
+        ..Options::for_elections()
+    })
+    .await
+}
+
+/// Starts a cluster that allows fault injection.
+async fn with_faults(options: &Options) -> Cluster {
+    let mut cluster = Cluster::planned(options);
     for node in &mut cluster.nodes {
         node.launch_with(&["--allow-faults"]);
     }
@@ -151,7 +157,7 @@ async fn messages_that_are_late_or_lost_cost_time_alone() {
 
 #[tokio::test]
 async fn a_paused_node_responds_after_it_is_resumed() {
-    let cluster = three().await;
+    let cluster = with_faults(&Options::default()).await;
     let follower = cluster.follower().await;
     let other = (follower + 1) % 3;
     let name = cluster.nodes[follower].name.clone();
@@ -174,7 +180,7 @@ async fn a_paused_node_responds_after_it_is_resumed() {
 
 #[tokio::test]
 async fn a_node_that_is_killed_ends_like_one_that_the_system_killed() {
-    let mut cluster = three().await;
+    let mut cluster = with_faults(&Options::default()).await;
     let leader = cluster.leader().await;
     let other = (leader + 1) % 3;
     let name = cluster.nodes[leader].name.clone();
@@ -198,7 +204,7 @@ async fn a_node_that_is_killed_ends_like_one_that_the_system_killed() {
 
 #[tokio::test]
 async fn rpc_faults_are_injected_and_can_be_cleared_through_the_faulty_node() {
-    let cluster = three().await;
+    let cluster = with_faults(&Options::default()).await;
     let node = &cluster.nodes[1];
     node.ask("cluster_rpcFault", json!(["node2", {"status": 429}]))
         .await;
@@ -277,19 +283,11 @@ async fn without_the_flag_the_commands_are_refused() {
 /// Writes continue while the leader's messages are delayed by more than the heartbeat interval.
 #[tokio::test]
 async fn a_leader_whose_messages_come_late_takes_writes_until_another_one_leads() {
-    let mut cluster = Cluster::planned(&Options {
+    let cluster = with_faults(&Options {
         cluster: "write_timeout_ms = 20000",
-        ..Options::default()
-    });
-    for node in &mut cluster.nodes {
-        node.launch_with(&["--allow-faults"]);
-    }
-    for node in &mut cluster.nodes {
-        node.until_listening().await;
-    }
-    for node in &cluster.nodes {
-        node.until_it_votes().await;
-    }
+        ..Options::for_elections()
+    })
+    .await;
     for late_ms in [60, 150, 700] {
         let leader = cluster.nodes[cluster.leader().await].name.clone();
         let delay = json!([late_ms, {"from": [leader], "seconds": 120}]);

@@ -81,7 +81,7 @@ impl Networks {
         let options = Options {
             nodes: self.count,
             cluster: "write_timeout_ms = 4000",
-            ..Options::default()
+            ..Options::for_elections()
         };
         let places = (1..=self.count).map(|number| {
             let space = self.space(number);
