@@ -304,6 +304,14 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         self.quorum.age().is_some_and(|age| age <= max_age)
     }
 
+    /// Returns whether no leader has sent a message for `age` and for an election timeout. A follower keeps its leader
+    /// until it wins a Pre-Vote, even if that member has restarted and leads no more.
+    #[doc(hidden)]
+    pub fn leader_is_silent(&self, age: Duration) -> bool {
+        let lease = Duration::from_millis(self.raft.config().election_timeout_max);
+        self.silence.current() > age.max(lease * 2)
+    }
+
     /// Requests a checkpoint of the application. The log before it may then be purged.
     pub async fn trigger_checkpoint(&self) -> Result<(), ProposeError> {
         let triggered = self.raft.trigger().snapshot().await;

@@ -68,8 +68,11 @@ impl Replica {
         };
         if leader != self.0.config.id {
             let name = membership.name(leader);
-            let is_lost = !log.reachable(leader);
-            return is_lost.then(|| format!("{name} leads, and this node does not reach it"));
+            if !log.reachable(leader) {
+                return Some(format!("{name} leads, and this node does not reach it"));
+            }
+            let is_silent = log.leader_is_silent(CONFIRMED_WITHIN);
+            return is_silent.then(|| format!("the last leader, {name}, sends no heartbeats"));
         }
         let is_confirmed = log.quorum_is_fresh(CONFIRMED_WITHIN);
         (!is_confirmed)

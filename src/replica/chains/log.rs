@@ -146,6 +146,10 @@ impl ReplicatedLog for ChainLog {
         self.cluster.quorum_is_fresh(age)
     }
 
+    fn leader_is_silent(&self, age: Duration) -> bool {
+        self.cluster.leader_is_silent(age)
+    }
+
     fn waiting(&self) -> Option<String> {
         self.cluster.waiting()
     }

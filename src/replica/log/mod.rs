@@ -60,6 +60,11 @@ pub trait ReplicatedLog: Send + Sync + fmt::Debug + 'static {
     fn read_index_by_lease(&self) -> Option<LogIndex>;
     /// Returns whether a majority has acknowledged this leader within `age`.
     fn quorum_is_fresh(&self, age: Duration) -> bool;
+    /// Returns whether this follower has heard from no leader for `age` and for an election timeout.
+    #[doc(hidden)]
+    fn leader_is_silent(&self, _age: Duration) -> bool {
+        false
+    }
     /// Returns why the cluster cannot accept writes, as a message for clients.
     fn waiting(&self) -> Option<String> {
         None

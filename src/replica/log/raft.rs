@@ -53,6 +53,10 @@ impl<RT: AsyncRuntime> ReplicatedLog for RaftLog<RT> {
         self.consensus.quorum_is_fresh(age)
     }
 
+    fn leader_is_silent(&self, age: Duration) -> bool {
+        self.consensus.leader_is_silent(age)
+    }
+
     fn status(&self) -> LogStatus {
         let status = self.consensus.status();
         LogStatus {

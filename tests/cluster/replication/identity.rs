@@ -14,7 +14,7 @@ const SINK: &str = "0x0000000000000000000000000000000000051d4e";
 /// Starts a cluster with a short write timeout, so that refused writes fail fast.
 async fn three() -> Cluster {
     Cluster::start(&Options {
-        cluster: "write_timeout_ms = 1500",
+        cluster: "write_timeout_ms = 4000",
         ..Options::default()
     })
     .await
@@ -214,7 +214,7 @@ async fn a_new_cluster_waits_for_all_members_and_names_the_missing_ones() {
 #[tokio::test]
 async fn two_empty_members_do_not_start_a_second_cluster() {
     let mut cluster = Cluster::planned(&Options {
-        cluster: "write_timeout_ms = 1500",
+        cluster: "write_timeout_ms = 4000",
         ..Options::default()
     });
     for node in &mut cluster.nodes[..2] {
@@ -238,16 +238,21 @@ async fn two_empty_members_do_not_start_a_second_cluster() {
 
 #[tokio::test]
 async fn the_last_member_with_a_log_names_those_without_one() {
-    let mut cluster = three().await;
-    pay(&cluster, 0, 1).await;
-    for lost in [1, 2] {
-        cluster.nodes[lost].kill().await;
-        fs::remove_dir_all(cluster.data(lost)).unwrap();
-    }
-    for (lost, names) in [(1, "node2"), (2, "node2 and node3")] {
-        cluster.nodes[lost].restart().await;
-        let line = format!("Waiting for the lost log of {names}: ");
-        cluster.nodes[0].program().until_printed(&line, 1).await;
+    for leader in [0, 1] {
+        let mut cluster = Cluster::three().await;
+        cluster.lead(leader).await;
+        pay(&cluster, 0, 1).await;
+        for lost in [2, 1] {
+            cluster.nodes[lost].kill().await;
+            fs::remove_dir_all(cluster.data(lost)).unwrap();
+        }
+        for (lost, names) in [(1, "node2"), (2, "node2 and node3")] {
+            cluster.nodes[lost].restart().await;
+            let line = format!("Waiting for the lost log of {names}: ");
+            cluster.nodes[0].program().until_printed(&line, 1).await;
+        }
+        let status = cluster.nodes[0].ask("cluster_status", json!([])).await;
+        assert_eq!(status["canWrite"], false, "{status}");
     }
 }
 
