@@ -25,7 +25,7 @@ use praline_chain::{Chain, policy::Declaration};
 use praline_consensus::ClusterId;
 use praline_net::LocalPeers;
 use praline_replica::{
-    api::Backend as _,
+    api::{Backend as _, ChainEvent},
     chains::{ChainSettings, ChainSummary},
     upstream::Upstream,
 };
@@ -36,7 +36,7 @@ use std::{
     time::{Duration, Instant},
 };
 use tokio::{
-    sync::{mpsc, oneshot},
+    sync::{broadcast, mpsc, oneshot},
     task::{AbortHandle, JoinHandle},
 };
 
@@ -213,6 +213,8 @@ pub(crate) struct Nodes {
     early_limits: FuturesUnordered<BoxFuture<'static, String>>,
     /// The tasks that print and dump the chain of the first member.
     observers: Vec<AbortHandle>,
+    /// The events of the first member until it is observed. Clients can write before the banner is printed.
+    unobserved: Option<broadcast::Receiver<ChainEvent>>,
     requests: (Requests, mpsc::Receiver<Request>),
     dumps: DumpFiles,
     /// The addresses of the members.
@@ -243,6 +245,7 @@ impl Nodes {
             early: HashMap::new(),
             early_limits: FuturesUnordered::new(),
             observers: Vec::new(),
+            unobserved: members.first().map(Member::events),
             requests: (Requests(sender), receiver),
             dumps,
             rows,
@@ -315,10 +318,11 @@ impl Nodes {
             return;
         };
         let printer = self.shared.printer.clone();
+        let events = self.unobserved.take().unwrap_or_else(|| member.events());
         if printer.format() != Format::Quiet
             && let Some(narration) = member.narration()
         {
-            let narrating = telemetry::follow(narration, member.events());
+            let narrating = telemetry::follow(narration, events);
             self.observers.push(tokio::spawn(narrating).abort_handle());
         }
         let (dumps, backend) = (self.dumps.clone(), member.backend().clone());

@@ -1,6 +1,8 @@
 //! Tests the first steps of a new user: the output of a start, errors that name the remedy, and the end.
 
-use crate::harness::{Cluster, Options, Program, assert_refused, eventually, free_ports, run};
+use crate::harness::{
+    Cluster, Options, Program, assert_refused, eventually, free_ports, node_at, run,
+};
 use serde_json::json;
 use std::{
     fs,
@@ -175,4 +177,23 @@ async fn a_fourth_node_is_refused_with_the_names_of_the_running_ones() {
     let cluster = Cluster::three().await;
     let ended = run(cluster.dir(), ["node", "--config", "cluster.toml"]).await;
     assert_refused(&ended, 1, &["node1 is running, node2 is running"]);
+}
+
+/// A pipe without a reader holds the start between the opening of the port and the banner.
+#[tokio::test]
+async fn a_block_that_is_mined_before_the_banner_is_printed_after_it() {
+    let dir = tempfile::tempdir().unwrap();
+    let pipe = dir.path().join("config.json");
+    let made = std::process::Command::new("mkfifo").arg(&pipe).status();
+    assert!(made.unwrap().success());
+    let port = free_ports(1);
+    let args = format!("--nodes 1 --ephemeral --port {port} --config-out config.json");
+    let mut program = Program::start(dir.path(), args.split(' '));
+    let node = node_at(port);
+    assert!(eventually(async || node.call("evm_mine", json!([])).await.is_ok()).await);
+    fs::read(pipe).unwrap();
+    program.until_printed("    Block Number: 1", 1).await;
+    let printed = program.stdout();
+    let (_, after) = printed.split_once("Listening on").unwrap();
+    assert!(after.contains("Block Number: 1"), "{printed}");
 }
