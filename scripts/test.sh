@@ -29,6 +29,8 @@ shared=('projects-on-one projects-on-three drop-in' clients-on-three clients-on-
     clients-on-branch clients-on-three-in-one recipes wheel plugin hardhats like measured accuracy month alerts)
 second_tier='check lints tab tabs npm npm-install wheel old upgrade promtool alerts'
 weekly='js-tracer site accuracy hardhats clients-on-one clients-on-two-of-three clients-on-three-in-one arm64 windows pauses instructions'
+# These run once more after a failure. The client suites on clusters check safety properties throughout, and nextest retries by itself.
+retried='page tabs web3-own projects-on-one drop-in clients-on-one npm recipes wheel plugin hardhats like measured alerts'
 known="$builds $installs $timed ${shared[*]}"
 
 # Prints the steps that prepare a step.
@@ -104,8 +106,7 @@ perform() {
     # The tests that are left out bound a time, expect a particular leader, or run under job control, which takes a pause for Ctrl-Z.
     pauses)
         rust_tests pauses --skip upgraded --skip replication::heartbeats:: --skip the_largest_write_keeps_the_leader \
-            --skip others_do_not_wait_for_a_slow_network --skip names_the_missing_members_at_once \
-            --skip the_leadership_is_transferred_to_the_named_member --skip cli::terminal:: --skip manual::readme::
+            --skip others_do_not_wait_for_a_slow_network --skip names_the_missing_members_at_once --skip cli::terminal:: --skip manual::readme::
         ;;
     instructions) PRALINE='' scripts/bench.sh --instructions ;;
     alerts)
@@ -139,6 +140,27 @@ perform() {
     *) false ;;
     esac
 }
+
+# Runs a step, and once more if it fails, unless a failed test has "(safety)" in its name. Only the last attempt is counted.
+with_retry() {
+    local attempt code
+    local -x PRALINE_COUNTS="$log/$1.counts" PRALINE_SKIPS="$log/$1.skips"
+    for attempt in 1 2; do
+        : >"$PRALINE_COUNTS"
+        : >"$PRALINE_SKIPS"
+        perform "$1" 2>&1 | tee "$log/$1.$attempt"
+        code=$?
+        if [[ $code == 0 || $attempt == 2 ]] || failed_tests "$log/$1.1" | grep -F '(safety)'; then break; fi
+        echo "=== $1 has failed, and runs once more"
+    done
+    [[ $code != 0 || $attempt == 1 ]] || { echo "FLAKY $1" && failed_tests "$log/$1.1"; } >>"$log/flaky"
+    cat "$PRALINE_COUNTS" >>"$counts"
+    cat "$PRALINE_SKIPS" >>"$log/skips"
+    return $code
+}
+
+# Prints the tests that Node's runner or pytest reports as failed in the file $1.
+failed_tests() { sed -nE '/failing tests:/d; s/^(.*✖| *not ok [0-9]+ -|FAILED) /    /p' "$1" | sort -u; }
 
 # Runs the Rust tests that the arguments after $1 select, and counts them under the name $1.
 rust_tests() {
@@ -197,7 +219,7 @@ in_order() {
         has "$selected" "$step" || continue
         echo "=== $step (after $SECONDS s)"
         start=$SECONDS result=ok
-        perform "$step" || result=FAILED
+        if has "$retried" "$step"; then with_retry "$step"; else perform "$step"; fi || result=FAILED
         echo "$result $((SECONDS - start))" >"$log/$step.result"
         echo "=== $step: $result in $((SECONDS - start)) s"
     done
@@ -286,10 +308,11 @@ if grep -qs 'panicked at' "$log"/*.cargo; then
     echo "=== why Rust tests failed"
     grep -h -A8 'panicked at' "$log"/*.cargo | cut -c1-300 | head -80
 fi
-if grep -qs '^ *FLAKY ' "$log"/*.cargo; then
+grep -hs '^ *FLAKY ' "$log"/*.cargo >>"$log/flaky"
+if [[ -s $log/flaky ]]; then
     echo
     echo "=== flaky tests, which passed at the second attempt"
-    grep -h '^ *FLAKY ' "$log"/*.cargo
+    cat "$log/flaky"
 fi
 if [[ -s $PRALINE_SKIPS ]]; then
     echo

@@ -38,7 +38,7 @@ describe('three nodes', () => {
     for (const node of [0, 1, 2]) assert.equal((await ask(node, 'eth_getTransactionReceipt', hash)).status, '0x1');
   });
 
-  test('outlive their leader, and take it back', async () => {
+  test('outlive their leader, and take it back (safety)', async () => {
     const leader = await cluster.leader();
     const others = [0, 1, 2].filter((node) => node !== leader);
     await cluster.kill(leader);
@@ -60,7 +60,7 @@ describe('three nodes', () => {
     await agree();
   });
 
-  test('a leader that is cut off commits nothing; the others go on; all agree after the cut', async () => {
+  test('a leader that is cut off commits nothing; the others go on; all agree after the cut (safety)', async () => {
     const alone = await cluster.leader();
     const [one, two] = [0, 1, 2].filter((node) => node !== alone);
     const before = Number(await ask(alone, 'eth_blockNumber'));

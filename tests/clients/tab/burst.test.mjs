@@ -23,7 +23,7 @@ after(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-test('a thousand pushes at once are neither refused nor lost nor doubled, and have one order', async () => {
+test('a thousand pushes at once are neither refused nor lost nor doubled, and have one order (safety)', async () => {
   const tabs = await cluster.openAll();
   const first = await push(tabs[0], 'first', 0).then(() => info(tabs[0]));
   for (const tab of tabs) {

@@ -16,7 +16,7 @@ before(async () => {
 
 after(() => cluster?.stop());
 
-test('a leader that is cut off is replaced, and follows when it is back', async () => {
+test('a leader that is cut off is replaced, and follows when it is back (safety)', async () => {
   const old = await leaderOf(tabs[0]);
   const rest = [0, 1, 2].filter((slot) => slot !== old);
   const names = rest.map((slot) => `tab${slot}`);

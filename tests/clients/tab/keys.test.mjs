@@ -36,7 +36,7 @@ after(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-test('keys of one’s own are given for the token of the printed address alone', async () => {
+test('keys of one’s own are given for the token of the printed address alone (safety)', async () => {
   const [token] = /token=\w+/.exec(cluster.url(0));
   const read = async (query) => (await fetch(`http://localhost:${cluster.port}/cluster.json${query}`)).text();
   for (const query of ['', '?token=', '?token=00', `?not${token}`]) {

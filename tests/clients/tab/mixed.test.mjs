@@ -33,7 +33,7 @@ after(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-test('each member executes the blocks of all others and comes to the same roots', async () => {
+test('each member executes the blocks of all others and comes to the same roots (safety)', async () => {
   const [from] = await native('eth_accounts');
   // A contract that writes to storage, so that the state has a trie of its own to agree on.
   const deployed = await native('eth_sendTransaction', { from, data: '0x6009600c60003960096000f3600054600101600055' });

@@ -29,7 +29,7 @@ test('a fault that is clicked gets into the address', async () => {
   assert.deepEqual(tab.problems, []);
 });
 
-test('a run in a tab is event by event the run of the program', async () => {
+test('a run in a tab is event by event the run of the program (safety)', async () => {
   const flags = { seed: '3', steps: '60', conditions: '', orders: '700:kill:1,900:power-loss:2' };
   const tab = await open(new URLSearchParams(flags));
   await tab.until(() => {

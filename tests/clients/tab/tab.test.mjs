@@ -18,7 +18,7 @@ before(async () => {
 
 after(() => cluster?.stop());
 
-test('an entry that one tab pushes is told once in every tab', async () => {
+test('an entry that one tab pushes is told once in every tab (safety)', async () => {
   for (const tab of tabs) {
     await tab.evaluate(() => {
       window.told = [];
@@ -68,6 +68,8 @@ test('wagmi connects to it as to a wallet', async () => {
 });
 
 test('a subscription in one tab tells of the blocks of another', async () => {
+  // A follower that lags would first announce the previous test's block. A read brings it up to date.
+  await rpc(tabs[1], 'eth_blockNumber');
   const id = await tabs[1].evaluate(() => {
     window.heads = [];
     window.ethereum.on('message', ({ type, data }) => window.heads.push({ type, ...data }));
@@ -106,7 +108,7 @@ test('a second tab for a member explains itself', async () => {
   await second.close();
 });
 
-test('after the loss of the leader’s tab the others go on, and it comes back with its data', async () => {
+test('after the loss of the leader’s tab the others go on, and it comes back with its data (safety)', async () => {
   const leader = await leaderOf(tabs[0]);
   await tabs[leader].close();
   const other = tabs[(leader + 1) % 3];
@@ -121,7 +123,7 @@ test('after the loss of the leader’s tab the others go on, and it comes back w
   assert.ok(count(/client registered: [\da-f]{64}/g) >= 4 && count(/client \([\da-f]{64}\) disconnected/g) >= 1, output);
 });
 
-test('a killed browser loses nothing', async () => {
+test('a killed browser loses nothing (safety)', async () => {
   const head = await rpc(tabs[0], 'eth_blockNumber');
   await push(tabs[0], 'kept', [1, 2, 3]);
   const { profile } = cluster.browser;
@@ -135,7 +137,7 @@ test('a killed browser loses nothing', async () => {
   }
 });
 
-test('all tabs closed at once lose nothing', async () => {
+test('all tabs closed at once lose nothing (safety)', async () => {
   const { index } = await push(tabs[1], 'closed', 'together');
   await Promise.all(tabs.map((tab) => tab.close()));
   tabs = await cluster.openAll();

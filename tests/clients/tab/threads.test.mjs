@@ -42,7 +42,7 @@ test('the first load stays below 3 MB', () => {
   assert.ok(size < 2_880_000, `${size} bytes`);
 });
 
-test('the relay registers no socket without a proof of the key, and no page of another machine', async () => {
+test('the relay registers no socket without a proof of the key, and no page of another machine (safety)', async () => {
   const { configId, relay } = await (await fetch(`http://localhost:${cluster.port}/cluster.json`)).json();
   await cluster.server.until(/client registered/g, 1);
   const [, key] = /client registered: ([\da-f]{64})/.exec(cluster.server.output);
@@ -58,7 +58,7 @@ test('the relay registers no socket without a proof of the key, and no page of a
   assert.match(refusal.message, /403/);
 });
 
-test('what one member writes, the others read', async () => {
+test('what one member writes, the others read (safety)', async () => {
   for (const [slot, member] of members.entries()) {
     const { index } = await member.request('cluster_push', ['from', slot]);
     for (const other of members) assert.deepEqual((await other.request('cluster_get', ['from'])).index, index);
@@ -77,7 +77,7 @@ test('a published contract and a mock reach all members', async () => {
   }
 });
 
-test('a member that lost everything gets it back, while the others go on', async () => {
+test('a member that lost everything gets it back, while the others go on (safety)', async () => {
   const leader = Number((await members[0].request('cluster_leader')).at(-1));
   await threads[leader].terminate();
   const { index } = await members[(leader + 1) % 3].request('cluster_push', ['without', leader]);
