@@ -63,6 +63,7 @@ impl Cluster {
             let consensus = self.leading().map(|process| process.consensus);
             consensus.is_some_and(|consensus| {
                 consensus.voters_by_config().len() == 1
+                    && consensus.membership().index <= consensus.status().committed_index
                     && consensus.membership().voters.iter().all(votes)
             })
         };

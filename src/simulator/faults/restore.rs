@@ -17,6 +17,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 /// Returns a backup of what a node has applied; `None` if it has applied nothing.
 pub(super) fn backup(process: &Process) -> Option<Vec<u8>> {
+    process.consensus.applied_index()?;
     let chain = process.replica.local();
     let pieces = backup::backup(process.replica.archive(), chain.configured_spec()).ok()?;
     let pieces: Result<Vec<Vec<u8>>, _> = pieces.collect();

@@ -92,3 +92,24 @@ fn a_fact_for_an_earlier_fork_stays_out_of_old_states() {
 fn a_node_whose_addition_is_lost_is_no_member() {
     passes(&again(11_182, 60, "1-13,15-50,53-60", ""));
 }
+
+#[test]
+fn the_disk_of_a_node_that_never_joined_its_cluster_is_not_foreign() {
+    passes(&again(5_001_604, 60, "3,15", ""));
+}
+
+#[test]
+fn a_leader_that_has_applied_nothing_gives_no_backup() {
+    passes(&again(5_002_210, 60, "3-4,9,15", ""));
+}
+
+#[test]
+fn a_named_chain_may_fail_to_open_during_a_power_loss() {
+    passes(&again(5_003_030, 60, "1-6,14,16-17,26,28,30", ""));
+}
+
+/// Only the leader had left joint consensus, so the others still needed its vote.
+#[test]
+fn a_trial_waits_until_the_membership_is_committed() {
+    passes(&again(801_071, 60, "1-60", ""));
+}

@@ -105,6 +105,7 @@ impl ChainClients {
                 // A failing disk or a full budget may refuse a request. The last check still needs each chain at each member.
                 if let Err(problem) = clients.act(&process.replica, name, (kind, count)).await
                     && !problem.contains(crate::world::disk::BAD_READ)
+                    && !problem.contains(crate::world::disk::POWER_LOSS)
                     && !problem.contains("no room for the chain")
                 {
                     invariants.violated(format!("node {}: {problem}", process.owner.node));

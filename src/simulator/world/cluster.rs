@@ -207,14 +207,17 @@ impl Cluster {
         cluster
     }
 
-    /// Shuts the cluster down and returns its disks.
+    /// Shuts the cluster down and returns the disks that have its history. An empty log may join any cluster.
     pub(crate) fn close(&self) -> EndedCluster {
+        let applied = |id: MemberId| self.process(id)?.consensus.applied_index();
+        let mut joined = self.ids();
+        joined.retain(|id| applied(*id).is_some());
         for id in self.ids() {
             self.switch_off(id);
         }
         let mut inner = self.inner.borrow_mut();
         inner.closed = true;
-        let disks = inner.nodes.iter();
+        let disks = inner.nodes.iter().filter(|(id, _)| joined.contains(id));
         EndedCluster {
             disks: disks
                 .map(|(id, node)| (*id, node.hardware.clone()))
@@ -394,7 +397,7 @@ impl Cluster {
             return;
         };
         let damage = node.damage;
-        let by_power = reason.contains("the power") || reason == "power";
+        let by_power = reason.contains(super::disk::POWER_LOSS) || reason == "power";
         let by_disk = damage.failing
             && [
                 "no space",

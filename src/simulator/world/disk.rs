@@ -46,8 +46,9 @@ pub(crate) struct DiskFaults {
     pub(crate) delay_us: u64,
 }
 
-/// The error of an injected fault.
+/// The errors of injected faults.
 pub(crate) const BAD_READ: &str = "a sector cannot be read";
+pub(crate) const POWER_LOSS: &str = "the power fails";
 
 #[derive(Debug, Default)]
 struct Inner {
@@ -159,7 +160,7 @@ impl Disk {
     fn begin(&self, owner: Owner, kind: Kind) -> io::Result<bool> {
         let mut inner = self.0.lock();
         if inner.powerless || inner.owner != owner {
-            return Err(io::Error::other("the power is gone"));
+            return Err(io::Error::other(POWER_LOSS));
         }
         if kind == Kind::Read {
             let bad_reads = inner.faults.bad_reads;
@@ -202,7 +203,7 @@ fn completed(is_reported: bool) -> io::Result<()> {
     if is_reported {
         Ok(())
     } else {
-        Err(io::Error::other("the power fails"))
+        Err(io::Error::other(POWER_LOSS))
     }
 }
 

@@ -1,6 +1,9 @@
 //! Stores the chain on a simulated disk. A batch is atomic, and is durable when the write returns.
 
-use super::{disk::Disk, executor::Owner};
+use super::{
+    disk::{Disk, POWER_LOSS},
+    executor::Owner,
+};
 use praline_chain::archive::{
     Batch, Entry, KeyRange, MemoryStore, Order, Store, StoreError, StoreSnapshot, Table, Visit,
 };
@@ -34,7 +37,7 @@ impl SimStore {
         if is_reported {
             Ok(())
         } else {
-            Err(failed("the power fails"))
+            Err(failed(POWER_LOSS))
         }
     }
 }
