@@ -1,4 +1,4 @@
-// The public paths and shapes of `praline_chain` at b47044ed. Written by generate.py.
+// The public paths and shapes of `praline_chain` at 8b91eb54. Written by generate.py.
 
 const _: () = {
     use praline_chain::{AdvancedChain, Applied, ApplyError, BlockRules, BuiltBlock, Chain, ChainPoint, CheckpointError,
@@ -174,7 +174,7 @@ const _: () = {
 const _: () = {
     use praline_chain::catalogue::{Catalogue, CatalogueChange, Listing, MAIN, NAME_BYTES_MAX, Recipe, Scope,
         check_name};
-    items!(Catalogue: iter get find scope read);
+    items!(Catalogue: iter get find scope has_default_ttl creator read);
     variants!(CatalogueChange: Create { number, listing, count_max }, Publish(_, _), Renew(_), Delete(_), Token(_, _));
     fields!(Listing: { name, is_published, recipe, timestamp, ttl_ms, expires_at_ms });
     items!(Listing: spec);
@@ -225,7 +225,7 @@ const _: () = {
     variants!(Extension: AccountCheats(_), SeparateSnapshots, DropSnapshots { first, last }, SetBlockRules(_), Prune {
         first_block, first_state_block }, Identity(_), Traces(_), Reorg(_), Chaos(_), Contracts(_), Mocks(_),
         PruneTransactions { first_block }, EarlierHashes { first_block, hashes }, FreeCodes(_), Notice(_),
-        KeepOutcomes(_), Catalogue(_), Refresh(_); _);
+        KeepOutcomes(_), Catalogue(_), Refresh(_), Policy(_), LoadsKeepSnapshots, RefreshOnward(_); _);
     variants!(Outcome: Done, Transaction(_), Mined { first, last }, Imported { count, refused }, Snapshot(_), Flag(_),
         Seconds(_), Removed(_), KvPut { index });
     variants!(Permission: Impersonation, Passphrase(_));
@@ -474,6 +474,20 @@ const _: () = {
     items!(PendingBlock: block state);
 };
 const _: () = {
+    use praline_chain::policy::{Adopted, Declaration, EARLIER_CLUSTER, Keys, Policy, PolicyChange, Values};
+    fields!(Adopted: { values, keys, digest, .. });
+    items!(Adopted: of);
+    fields!(Declaration: { members, is_added, mentioned, defaults, keys, has_default_mnemonic, .. });
+    items!(Declaration: set_keys);
+    items!(Policy: is_empty is_complete has knows mentioned mention_of values keys declare);
+    variants!(PolicyChange: Declare { config, cluster }, Adopt { settings, replaces, change }, Lifetime { number,
+        ttl_ms, is_default, expires_at_ms }, Creator { number, token }; _);
+};
+const _: () = { use praline_chain::policy::names::{ACCOUNTS, CHAINS_DISK_BYTES_MAX, CHAINS_MAX, CHAIN_BYTES_MAX,
+    CHAIN_PREFIX, CHAIN_TTL, KEEP_BLOCKS, KEEP_STATES, KEEP_TRANSACTIONS, MINING_MODE, PRUNE_WAIT, keep_blocks_of}; };
+const _: () = { use praline_chain::policy::spec::{account_changes, addresses, after_reset, follow_building, has_setting,
+    setting_changes, values_of, with_values}; };
+const _: () = {
     use praline_chain::pool::{Delayed, MAX_BYTES, MAX_TRANSACTIONS, MAX_TRANSACTIONS_PER_SENDER, Pool, PoolDecodeError,
         ReadyTransactions};
     fields!(Delayed: { transaction, url, due });
@@ -497,13 +511,15 @@ const _: () = {
     variants!(Window: Blocks(_), Seconds(_); _);
 };
 const _: () = {
-    use praline_chain::refresh::{Conflict, Field, Refresh, Refreshed};
+    use praline_chain::refresh::{Conflict, Field, Refresh, RefreshReport, Refreshed};
     fields!(Conflict: { address, field, before, network, kept });
     variants!(Field: Balance, Nonce, Code, Slot(_));
     fields!(Refresh: { base, facts });
+    fields!(RefreshReport: { summary, deployed_twice, added_blocks, hardforks, gas_limits, .. });
     fields!(Refreshed: { from_block, to_block, accounts, slots, blocks, transactions, conflicts });
 };
 const _: () = { use praline_chain::rejection::{BadBlock, Rejection}; };
+const _: () = { use praline_chain::secrets::{hide}; };
 const _: () = {
     use praline_chain::session::{Anchor, SESSIONS_MAX, Session, Sessions};
     fields!(Session: { outcome, complete });

@@ -1,4 +1,4 @@
-// The public paths and shapes of `praline_consensus` at b47044ed. Written by generate.py.
+// The public paths and shapes of `praline_consensus` at 8b91eb54. Written by generate.py.
 
 const _: () = {
     use praline_consensus::{Answer, Application, ApplicationError, AppliedState, BACKUP_SUPERSEDED, CheckpointWork,
@@ -32,8 +32,9 @@ const _: () = {
     provided!(ClusterRecord: protocols store_protocols);
     items!(Consensus<praline_net::Tokio>: propose read_index read_index_by_lease wait_applied applied_index id
         cluster_id status waiting lost_votes older_members members_before until_all_are_upgraded leader longest_silence
-        watch_leader quorum_is_fresh trigger_checkpoint fatal stopped stop_because shutdown transfer_leadership
-        transfer_leadership_to membership voters_by_config watch_membership change_members add_numbered);
+        watch_leader quorum_is_fresh leader_is_silent trigger_checkpoint fatal stopped stop_because shutdown
+        transfer_leadership transfer_leadership_to membership voters_by_config watch_membership change_members
+        add_numbered);
     fields!(ConsensusConfig: { cluster_name, heartbeat_ms, election_timeout_min_ms, election_timeout_max_ms,
         checkpoint_every_entries, checkpoint_every_bytes, keep_entries, max_in_flight, shared_clock, bootstrap_majority
         });

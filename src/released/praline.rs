@@ -1,4 +1,4 @@
-// The public paths and shapes of `praline` at b47044ed. Written by generate.py.
+// The public paths and shapes of `praline` at 8b91eb54. Written by generate.py.
 
 const _: () = {
     use praline::{Branch, Builder, Cluster, DevAccount, Error, Node, jsonrpsee};
@@ -9,26 +9,28 @@ const _: () = {
     items!(Node: branch name http_url ws_url chain_url accounts client rpc_module is_running);
 };
 const _: () = {
-    use praline::api::{ChainApiClient, ChainInfo, ChainOptions, ClusterApiClient, CoverageApiClient, CoverageOptions,
-        CreatedChain, Disk, FunctionGas, GasReportOptions, Head, Identity, Member, MockApiClient, NewMember, Note,
-        Report, Sources, Status};
+    use praline::api::{ChainApiClient, ChainInfo, ChainOptions, ChainTotals, ClusterApiClient, CoverageApiClient,
+        CoverageOptions, CreatedChain, Disk, FunctionGas, GasReportOptions, Head, Identity, Member, MockApiClient,
+        NewMember, Note, Report, Sources, Status};
     fields!(ChainInfo: { name, url, chain_id, network, fork_block, block_number, bytes, expires_at, configured, asleep,
-        .. });
+        memory_bytes, requests, gas_used, upstream_calls, creator, .. });
     items!(ChainOptions: chain_id block_time ttl);
+    fields!(ChainTotals: { count, awake, memory_bytes, memory_bytes_max, disk_bytes, disk_bytes_max, requests, gas_used,
+        upstream_calls, .. });
     items!(CoverageOptions: reset include);
     fields!(CreatedChain: { name, url, chain_id, .. });
     fields!(Disk: { used_bytes, free_bytes, is_low, .. });
     fields!(FunctionGas: { contract, function, calls, min, median, max, .. });
     items!(GasReportOptions: reset);
     fields!(Head: { number, hash });
-    fields!(Identity: { cluster_id, founders, genesis_timestamp, first_rules, config, .. });
+    fields!(Identity: { cluster_id, founders, genesis_timestamp, first_rules, config, member_config, settings, .. });
     fields!(Member: { id, name, public_key, role, reachable, peer_address, rpc_address, .. });
     fields!(NewMember: { name, public_key, peer, rpc });
     fields!(Note: { value, index, term, .. });
     fields!(Report: { applied, unreachable, .. });
     variants!(Sources: Dependencies, Tests, Scripts; _);
     fields!(Status: { node, role, leader, term, commit_index, applied_index, head, members, reason, disk, first_block,
-        branches, snapshots, isolated, warnings, .. });
+        branches, snapshots, isolated, warnings, chains, .. });
 };
 const _: () = {
     use praline::browser::{BrowserError, BuiltError, RunBrowser, run_browser};

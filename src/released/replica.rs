@@ -1,4 +1,4 @@
-// The public paths and shapes of `praline_replica` at b47044ed. Written by generate.py.
+// The public paths and shapes of `praline_replica` at 8b91eb54. Written by generate.py.
 
 const _: () = {
     use praline_replica::{Applier, CertificateError, EventHook, EventSink, MINE_COUNT_MAX, MembersChange, Prepared,
@@ -6,11 +6,12 @@ const _: () = {
     items!(Applier: chain);
     variants!(CertificateError: NoKey, TooFew { number, signed, quorum, limit_ms }, NoIndex(_), Store(_));
     fields!(MembersChange: { members, connected });
-    items!(Prepared: applier applied_state stored_index chain start);
+    items!(Prepared: limit_chains applier applied_state stored_index chain start);
     items!(RaftLog<praline_net::Tokio>: new);
     variants!(Reads: Linearizable, Local);
-    items!(Replica: run_chains serve_peer has_pending_writes set_key set_key_and_upstream set_upstream set_after_reset
-        set_keep_history join set_outage set_filling);
+    items!(Replica: declare_config has_unshared_config spec_in_force share_config run_chains serve_peer
+        has_pending_writes set_key set_key_and_upstream set_upstream set_after_reset set_keep_history join set_outage
+        set_filling);
     fields!(ReplicaConfig: { id, members, timeout_ms, reads, limits });
     items!(ReplicaConfig: located);
     variants!(StartError: Checkpoint(_), Store(_), Malformed(_));
@@ -65,7 +66,7 @@ const _: () = {
 };
 const _: () = {
     use praline_replica::backup::{BackupError, BackupHasher, BackupReader, FILE_BEGINNING, Manifest, backup,
-        backup_of_cluster, public_rules, stored_chain, stored_named_chain};
+        backup_of_cluster, backup_of_snapshot, public_rules, stored_chain, stored_named_chain};
     variants!(BackupError: Empty, NotABackup, Truncated, Changed { found, written }, Malformed(_), Chain(_), Store(_),
         Start(_), Io(_));
     items!(BackupHasher: update finish);
@@ -89,16 +90,21 @@ const _: () = {
     items!(Statement: to_bytes is_signed);
 };
 const _: () = {
-    use praline_replica::chains::{ChainError, ChainHost, ChainSettings, ChainSummary, Chains, NamedChain, NewChain};
+    use praline_replica::chains::{ChainCost, ChainError, ChainHost, ChainSettings, ChainSummary, ChainTotals, Chains,
+        HeldChain, NamedChain, NewChain};
+    fields!(ChainCost: { memory_bytes, disk_bytes, requests, gas_used, upstream_calls, .. });
     variants!(ChainError: Unknown(_), Pending(_), Refused(_), Damaged(_, _), Write(_));
     impl<Base: ChainHost> ChainHost for Stub<Base> {
         fn opened(&self, _: &std::sync::Arc<praline_replica::chains::NamedChain>) { loop {} }
         fn closed(&self, _: &praline_replica::chains::NamedChain) { loop {} }
     }
+    provided!(ChainHost: needs);
     fields!(ChainSettings: { networks, configured, count_max, bytes_max, idle_ms, ttl_ms });
     fields!(ChainSummary: { listing, chain_id, fork_block, head, bytes, is_configured, is_asleep });
-    items!(Chains: exists create serve open find names summary delete branch_points);
-    items!(NamedChain: name number replica send_events_to touch);
+    fields!(ChainTotals: { count, awake, cost, memory_bytes_max, disk_bytes_max, .. });
+    items!(Chains: exists create create_for snapshot load serve open hold find costs totals names summary delete
+        branch_points);
+    items!(NamedChain: name number is_published replica send_events_to touch count_request);
     fields!(NewChain: { name, recipe, ttl_ms, copied });
 };
 const _: () = {
@@ -142,7 +148,7 @@ const _: () = {
 };
 const _: () = {
     use praline_replica::load::{LoadError, add_facts, check, complete_fork, is_taken, load, load_dump, load_first,
-        prepare, prepare_for};
+        merge_dump, prepare, prepare_for};
     variants!(LoadError: Dump(_), Rejected(_), Write(_));
 };
 const _: () = {
@@ -165,7 +171,8 @@ const _: () = {
             loop {} }
         fn reachable(&self, _: praline_types::MemberId) -> bool { loop {} }
     }
-    provided!(ReplicatedLog: check_room waiting cluster_id stop change_members older_members members_before is_stopped);
+    provided!(ReplicatedLog: check_room check_room_for leader_is_silent waiting cluster_id stop change_members
+        older_members members_before is_stopped);
 };
 const _: () = {
     use praline_replica::observer::{Mined, Observer};
@@ -216,7 +223,7 @@ const _: () = {
         fn call(&self, _: praline_chain::ForkPoint, _: String, _: String) -> futures::future::BoxFuture<'_,
             Result<String, praline_replica::upstream::UpstreamError>> { loop {} }
     }
-    provided!(Upstream: uses sends_keys_anywhere has_sourcify ask_sourcify retry_backoff undo_base);
+    provided!(Upstream: uses sends_keys_anywhere has_sourcify ask_sourcify retry_backoff undo_base cached_facts);
     variants!(UpstreamError: NoUrl, Failed(_), Refused { code, message }, RefusedWithData { code, message, data });
     items!(UpstreamError: refusal with_data);
 };

@@ -1,4 +1,4 @@
-// The public paths and shapes of `praline_rpc` at b47044ed. Written by generate.py.
+// The public paths and shapes of `praline_rpc` at 8b91eb54. Written by generate.py.
 
 const _: () = {
     use praline_rpc::{Allowed, Anonymous, CallGas, ClusterIdentity, ContractNames, DiskUsage, EmbeddedRpc, ErrorProfile,
@@ -49,7 +49,7 @@ const _: () = {
         artifacts, restart, ipc, like, errors, failures, limits, cheats, remote_admin, anonymous, collectors, identity,
         faults, console, traces, stack_traces });
     items!(RpcConfig: new);
-    items!(RpcServer: reports show_disk local_addr embedded narration stop);
+    items!(RpcServer: reports show_disk show_config local_addr embedded narration stop);
     fields!(Traces: { print, trees, opcodes });
     fields!(TransactionReport: { headline, console, reason, failure, .. });
     fields!(Trees: { failed_only, style });

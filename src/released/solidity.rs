@@ -1,4 +1,4 @@
-// The public paths and shapes of `praline_solidity` at b47044ed. Written by generate.py.
+// The public paths and shapes of `praline_solidity` at 8b91eb54. Written by generate.py.
 
 const _: () = {
     use praline_solidity::{Accounts, Argument, Artifact, ArtifactError, Artifacts, BranchCoverage, Bundle, Cause,
@@ -38,7 +38,7 @@ const _: () = {
     items!(Directories: new is_project survey list read sources index listed_index find_new);
     fields!(FileCoverage: { path, hash, lines, functions, branches, statements, undecided_statements,
         undecided_branches, .. });
-    items!(FoundryConfig: read variable endpoints);
+    items!(FoundryConfig: read read_file problem variable endpoints);
     fields!(FunctionCoverage: { name, line, hits, .. });
     fields!(Gap: { kind, message, lines, .. });
     variants!(GapKind: UnknownCode, UnfitMap, EditedSource, UnreadableArtifact, NotSolidity, Other; _);
