@@ -26,7 +26,7 @@ cd "$(dirname "$0")/.."
 # Builds the program as it is released, unless PRALINE names one.
 program() {
     if [[ -z "${PRALINE:-}" ]]; then
-        cargo build --locked --profile dist --features js-tracer
+        cargo build --locked --profile dist --package praline --features js-tracer
         export PRALINE="${CARGO_TARGET_DIR:-$PWD/target}/dist/praline"
     fi
 }
@@ -43,7 +43,7 @@ if [[ "${1:-}" == --instructions ]]; then
     baseline=${PRALINE_BASELINE:-$(PRALINE_PROFILE=dist scripts/old.sh --last)}
     [[ -n $baseline ]] || exit 1
     # Like the earlier release, this build has the default features.
-    [[ -n "${PRALINE:-}" ]] || cargo build --locked --profile dist --bin praline
+    [[ -n "${PRALINE:-}" ]] || cargo build --locked --profile dist --package praline
     export PRALINE="${PRALINE:-${CARGO_TARGET_DIR:-$PWD/target}/dist/praline}"
     exec node benches/everyday/instructions.mjs "$baseline" "$@"
 fi

@@ -77,7 +77,7 @@ python_types() {
             cp "$wanted" "$environment/installed.txt" || return 1
     fi
     for system in linux win32; do
-        "$environment/bin/mypy" --config-file scripts/python/pyproject.toml --platform $system --cache-dir "$environment/$system" "$@" || return 1
+        "$environment/bin/mypy" --config-file src/python/pyproject.toml --platform $system --cache-dir "$environment/$system" "$@" || return 1
     done
 }
 
@@ -94,7 +94,7 @@ check exempt_javascript "$(grep 'js$' scripts/lint/exempt.txt)"
 check types "$(matching '^(src|scripts|benches)/.*\.[cm]?[jt]s$')"
 check shell "$({ matching '\.sh$'; git grep --untracked -InE '^#!.*[/ ](ba)?sh$' | sed -n 's/:1:#!.*//p'; } | sort -u)"
 check python "$(matching '\.pyi?$')"
-check python_types "$(matching '^scripts/python/.*\.pyi?$')"
+check python_types "$(matching '^src/python/.*\.pyi?$')"
 check workflows "$(matching '^\.github/workflows/')"
 echo "lint $passed $failed $skipped" | tee -a "${PRALINE_COUNTS:-/dev/null}"
 [[ $failed -eq 0 ]]

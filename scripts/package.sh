@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Builds the packages of a release. The release workflow runs the steps on different machines.
+# To use Praline in your own project, scripts/pack.sh is much quicker.
 #
 #   scripts/package.sh OUT                   all steps, for this machine
 #   scripts/package.sh notices OUT           writes the libraries' licence notices to OUT/LICENSE-THIRD-PARTY, for the last two steps
@@ -12,7 +13,7 @@
 # Needs Rust, Node, Perl, and Python with pip and venv. Nothing is published.
 set -euo pipefail
 
-# The oldest glibc that the Linux binaries run on: that of RHEL 8 and Debian 10. scripts/python/hatch_build.py names it, too.
+# The oldest glibc that the Linux binaries run on: that of RHEL 8 and Debian 10. src/python/hatch_build.py names it, too.
 glibc=2.28
 steps=(notices binaries archives wheels)
 case "${1:-}" in notices | binaries | archives | wheels) steps=("$1") && shift ;; esac
@@ -112,7 +113,7 @@ wheels() {
     PIP_ROOT_USER_ACTION=ignore python3 -m pip install --quiet --disable-pip-version-check --no-compile --target "$tools" hatchling==1.33.0
     for dir in "$out"/*-*64; do
         prepare "$dir"
-        (cd scripts/python && PRALINE_WHEEL_OF=$dir PYTHONPATH=$tools python3 -B -m hatchling build --target wheel --directory "$out/python")
+        (cd src/python && PRALINE_WHEEL_OF=$dir PYTHONPATH=$tools python3 -B -m hatchling build --target wheel --directory "$out/python")
     done
 }
 

@@ -14,8 +14,6 @@ jobs:
     timeout-minutes: 180
     env: # as in .ci/run, so that the earlier versions share its compiled libraries
       CARGO_TARGET_DIR: ${{ github.workspace }}/target
-      CARGO_INCREMENTAL: 0
-      CARGO_PROFILE_DEV_DEBUG: false
     steps:
       - uses: actions/checkout@v6
         with:
@@ -76,6 +74,5 @@ jobs:
       - name: Build and try the binaries
         run: scripts/package.sh binaries packages
         env:
-          CARGO_INCREMENTAL: 0
           PRALINE_PROFILE: dev
           PRALINE_EMBED_TAB: ""

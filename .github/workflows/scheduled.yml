@@ -42,7 +42,7 @@ jobs:
             run: scripts/test.sh arm64 windows
           - name: real tools
             run: cargo build --locked && scripts/test_tools.sh
-          - name: cargo install
+          - name: cargo install and pip install
             run: scripts/test_install.sh
           - name: packages
             run: scripts/package.sh packages

@@ -5,6 +5,7 @@
 // Names of systems and processors are Node's (`process.platform`, `process.arch`). The version is that of Cargo.toml. The
 // last lines are the tarballs' paths; publish those of the platforms first. This script publishes nothing.
 // A `praline-simulator` and a `LICENSE-THIRD-PARTY` beside a program go into its package. scripts/package.sh provides both.
+// With `--private` before OUT, npm refuses to publish the packages. scripts/pack.sh uses that.
 
 import { execFileSync } from 'node:child_process';
 import { chmodSync, cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
@@ -15,9 +16,10 @@ import { fileURLToPath } from 'node:url';
 
 const here = fileURLToPath(new URL('.', import.meta.url));
 const root = join(here, '../..');
-const { packageFor } = createRequire(import.meta.url)('./praline/lib/binary.cjs');
+const { packageFor } = createRequire(import.meta.url)('../../src/npm/lib/binary.cjs');
 
-const [out, ...programs] = process.argv.slice(2);
+const isPrivate = process.argv[2] === '--private';
+const [out, ...programs] = process.argv.slice(isPrivate ? 3 : 2);
 if (!out || programs.length === 0 || !programs.every((program) => /^\w+-\w+=./.test(program))) {
   console.error(
     'usage: node scripts/npm/build.mjs OUT OS-CPU=PROGRAM…\n' +
@@ -66,11 +68,12 @@ function platformPackage(platform, arch, program) {
   if (existsSync(built)) cpSync(built, join(folder, 'bin', simulator));
   const notices = join(dirname(program), 'LICENSE-THIRD-PARTY');
   if (existsSync(notices)) cpSync(notices, join(folder, 'LICENSE-THIRD-PARTY'));
-  else console.error(`${name} lacks the notices of its libraries; use scripts/package.sh for a package that you distribute`);
+  else if (!isPrivate) console.error(`${name} lacks the notices of its libraries; use scripts/package.sh for a package that you distribute`);
   addLicenses(folder);
   write(join(folder, 'package.json'), {
     name,
     version,
+    private: isPrivate || undefined,
     description: `The program of the package \`praline-node\`, for ${platform} on ${arch}`,
     license: 'MIT OR Apache-2.0',
     repository,
@@ -86,10 +89,10 @@ function platformPackage(platform, arch, program) {
 try {
   mkdirSync(out, { recursive: true });
   const folder = join(work, 'praline');
-  cpSync(join(here, 'praline'), folder, { recursive: true, filter: (source) => !source.includes('node_modules') });
+  cpSync(join(root, 'src/npm'), folder, { recursive: true, filter: (source) => !source.includes('node_modules') });
   addLicenses(folder);
   const manifest = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
-  Object.assign(manifest, { version, repository });
+  Object.assign(manifest, { version, repository, private: isPrivate || undefined });
   const tarballs = [];
   for (const entry of programs) {
     const [target, program] = [entry.slice(0, entry.indexOf('=')), entry.slice(entry.indexOf('=') + 1)];

@@ -1,5 +1,7 @@
 //! Puts the node for browser tabs into the program, where `PRALINE_EMBED_TAB` names the directory that
 //! `scripts/browser.sh --build-tab` prints. Without the variable the program looks for that directory when it runs.
+//!
+//! Also tells the program whether it is built with the `dev` profile.
 
 use std::{collections::BTreeMap, env, error::Error, fmt::Write as _, fs, path::Path};
 
@@ -11,6 +13,10 @@ const LARGE: &str = ".wasm";
 fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo:rerun-if-env-changed={VARIABLE}");
     println!("cargo:rerun-if-changed=src/praline/build.rs");
+    println!(
+        "cargo:rustc-env=PRALINE_BUILD_PROFILE={}",
+        env::var("PROFILE")?
+    );
     let mut files = BTreeMap::new();
     if let Some(dir) = env::var_os(VARIABLE).filter(|path| !path.is_empty()) {
         let dir = fs::canonicalize(dir)?;

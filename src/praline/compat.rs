@@ -236,8 +236,7 @@ pub mod types {
     pub use praline_types::{ByteBudget, LogIndex, LogPosition, Member, MemberId, MemberStatus, Payload, PublicKey,
         RequestId, Reservation, Role, Term, is_loopback, is_loopback_host, majority, parsed_json_bytes, split_address};
     pub mod failpoint {
-        pub use praline_types::failpoint::{Failpoint, is_enabled};
-        praline_types::if_failpoints! { pub use praline_types::failpoint::run_with; }
+        pub use praline_types::failpoint::{Failpoint, is_enabled, run_with};
     }
     pub mod task {
         pub use praline_types::task::{BlockingRunner, block_in_place, block_in_place_if, panic_message,

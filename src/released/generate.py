@@ -15,7 +15,7 @@ HERE = Path(__file__).resolve().parent
 # The members in the order of their dependencies, by their directories below `src`.
 NAMES = ("types", "chain", "consensus", "net", "replica", "upstream", "solidity", "rpc", "tab")
 # These have no API of their own: what `chain` exports of them counts as its items.
-PARTS = {"chain/core": "praline_chain_core", "chain/runs": "praline_chain_runs"}
+PARTS = {f"chain/{part}": f"praline_chain_{part}" for part in ("hot", "core", "runs")}
 MEMBERS = {name: f"praline_{name}" for name in NAMES}
 MEMBERS |= {"simulator": "simulator", "praline": "praline"}
 # The argument for a type parameter of each name.

@@ -1,7 +1,16 @@
 //! Failpoints: known bugs that the simulator's tests enable, to prove that it finds them.
 //!
-//! *Invariant.* Only the tests of the simulator and the replica enable the feature `failpoints`. In every other build
-//! [`is_enabled`] is the constant `false`, and the code behind it is not compiled.
+//! *Invariant.* Failpoints exist only if this crate has debug assertions, as in the `dev` profile, or the feature
+//! `failpoints`, which no crate enables. Otherwise [`is_enabled`] is always `false`, and the optimizer removes the bugs.
+
+/// Keeps a test from passing without its bug.
+fn require_failpoints() {
+    let are_compiled = cfg!(any(debug_assertions, feature = "failpoints"));
+    assert!(
+        are_compiled,
+        "this profile has no failpoints; add `--features praline-types/failpoints`"
+    );
+}
 
 /// A bug that a test can enable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -97,25 +106,24 @@ pub enum Failpoint {
 }
 
 /// Returns whether the failpoint is enabled.
-#[cfg(not(feature = "failpoints"))]
+#[cfg(not(any(debug_assertions, feature = "failpoints")))]
 pub const fn is_enabled(_: Failpoint) -> bool {
     false
 }
 
-#[cfg(feature = "failpoints")]
 thread_local! {
     static ENABLED: std::cell::Cell<Option<Failpoint>> = const { std::cell::Cell::new(None) };
 }
 
 /// Returns whether the failpoint is enabled on this thread.
-#[cfg(feature = "failpoints")]
+#[cfg(any(debug_assertions, feature = "failpoints"))]
 pub fn is_enabled(failpoint: Failpoint) -> bool {
     ENABLED.get() == Some(failpoint)
 }
 
 /// Enables a failpoint on this thread while `work` runs.
-#[cfg(feature = "failpoints")]
 pub fn run_with<T>(failpoint: Failpoint, work: impl FnOnce() -> T) -> T {
+    require_failpoints();
     ENABLED.set(Some(failpoint));
     let result = work();
     ENABLED.set(None);
@@ -135,27 +143,26 @@ pub enum ChainFailpoint {
     OpenAfterDeletion,
 }
 
-#[cfg(feature = "failpoints")]
 thread_local! {
     static OF_CHAINS: std::cell::Cell<Option<ChainFailpoint>> = const { std::cell::Cell::new(None) };
 }
 
 impl ChainFailpoint {
     /// Returns whether the failpoint is enabled.
-    #[cfg(not(feature = "failpoints"))]
+    #[cfg(not(any(debug_assertions, feature = "failpoints")))]
     pub const fn is_enabled(self) -> bool {
         false
     }
 
     /// Returns whether the failpoint is enabled on this thread.
-    #[cfg(feature = "failpoints")]
+    #[cfg(any(debug_assertions, feature = "failpoints"))]
     pub fn is_enabled(self) -> bool {
         OF_CHAINS.get() == Some(self)
     }
 
     /// Enables the failpoint on this thread while `work` runs.
-    #[cfg(feature = "failpoints")]
     pub fn run_with<T>(self, work: impl FnOnce() -> T) -> T {
+        require_failpoints();
         OF_CHAINS.set(Some(self));
         let result = work();
         OF_CHAINS.set(None);

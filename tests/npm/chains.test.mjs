@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { api, quiet, rpc } from './project.mjs';
 
-/** @typedef {import('../../scripts/npm/praline/index.d.cts').Provider} Provider */
+/** @typedef {import('../../src/npm/index.d.cts').Provider} Provider */
 
 const [ALICE, BOB] = ['a1', 'b0'].map((byte) => `0x${byte.repeat(20)}`);
 const DAY = 86_400;

@@ -8,7 +8,7 @@ const FEED = '0x000000000000000000000000000000000000feed';
 const OTHER = '0x000000000000000000000000000000000000beef';
 
 /**
- * @param {import('../../scripts/npm/praline/index.cjs').Provider} provider
+ * @param {import('../../src/npm/index.cjs').Provider} provider
  * @param {string} to
  * @param {string} data
  */

@@ -12,7 +12,7 @@ const { bytecode } = JSON.parse(readFileSync(join(compiled, 'out/Tally.sol/Tally
 
 /**
  * Deploys the contract through the first provider, and calls `add()` through each.
- * @param {import('../../scripts/npm/praline/index.cjs').Provider[]} providers
+ * @param {import('../../src/npm/index.cjs').Provider[]} providers
  */
 async function use(providers) {
   const [from] = await providers[0].send('eth_accounts');
@@ -21,7 +21,7 @@ async function use(providers) {
   for (const provider of providers) await provider.send('eth_sendTransaction', [{ from, to, data: '0x4f2be91f' }]);
 }
 
-/** @param {import('../../scripts/npm/praline/index.cjs').FunctionGas[]} rows */
+/** @param {import('../../src/npm/index.cjs').FunctionGas[]} rows */
 const callsOf = (rows) => Object.fromEntries(rows.map((row) => [`${row.contract}.${row.function}`, row.calls]));
 
 test('a provider reports coverage and gas, and without a path writes no file', async (t) => {

@@ -1,7 +1,8 @@
-"""What `scripts/package.sh wheels` builds, as pip installs it."""
+"""What `scripts/package.sh wheels` and `scripts/pack.sh` build, as pip installs it."""
 
 import os
 import re
+import shlex
 import subprocess
 import sys
 from importlib import metadata
@@ -60,3 +61,13 @@ def test_an_installation_in_a_directory_runs_its_own_binary(python, project):
         "import praline_node, psutil; p = praline_node.PralineProvider(); print(psutil.Process().children()[0].exe())"
     )
     assert python("-c", program, PYTHONPATH="installed", PATH="") == f"{project}/installed/bin/praline\n"
+
+
+def test_only_a_local_wheel_is_private(python, project):
+    pack = [Path(__file__).parents[2] / "scripts/pack.sh", "python", "--out", project / "my packages"]
+    printed = subprocess.check_output(pack, env=os.environ | {"PRALINE_BUILT": Path(sys.executable).parent}, text=True)
+    python("-m", *shlex.split(re.search("pip install .*", printed)[0]), "--no-deps", "--target", "installed")
+    (local,) = metadata.distributions(path=[str(project / "installed")])
+    assert "Private :: Do Not Upload" in local.metadata.get_all("Classifier")
+    assert metadata.metadata("praline-node").get_all("Classifier") == ["Framework :: Pytest", "Typing :: Typed"]
+    assert subprocess.check_output([project / "installed/bin/praline", "--version"]).startswith(b"praline ")

@@ -29,7 +29,7 @@ function projectOf(t, page) {
   mkdirSync(join(project, 'src'));
   for (const [, text, name] of blocks) writeFileSync(join(project, name), text);
   mkdirSync(join(project, 'node_modules'));
-  cpSync(join(root, 'scripts/npm/praline'), join(project, 'node_modules/praline-node'), { recursive: true });
+  cpSync(join(root, 'src/npm'), join(project, 'node_modules/praline-node'), { recursive: true });
   for (const name of ['viem', 'vitest', 'ws']) symlinkSync(join(here, 'node_modules', name), join(project, 'node_modules', name));
   mkdirSync(join(project, 'out/Token.sol'), { recursive: true });
   const artifact = { abi: Token.abi, bytecode: { object: Token.bytecode }, deployedBytecode: { object: Token.deployedBytecode } };
@@ -208,7 +208,7 @@ test('the indexer passes, and fails if it asks for a range', async (t) => {
 });
 
 test("the examples of the package's README", async (t) => {
-  const project = projectOf(t, 'scripts/npm/praline/README.md');
+  const project = projectOf(t, 'src/npm/README.md');
   await passes(/# pass 1/, project, process.execPath, ['--test', '--test-reporter=tap']);
   await passes(/\/chain\/copy\/branch\//, project, process.execPath, ['chains.mjs']);
   await passes(/\/chaos\//, project, process.execPath, ['chaos.mjs']);

@@ -10,7 +10,7 @@ import { createServer } from 'node:net';
 import { delimiter, join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
-import { NodeProcess } from '../../scripts/npm/praline/lib/node-process.cjs';
+import { NodeProcess } from '../../src/npm/lib/node-process.cjs';
 import { accounts } from '../clients/lib/nodes.mjs';
 import { isWindows, praline, serve, skipped } from '../clients/lib/serve.mjs';
 import { clientOf, startNode, temporary } from '../projects/node.mjs';

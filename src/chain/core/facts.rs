@@ -8,12 +8,12 @@
 
 mod speculation;
 
-use crate::state::account_info::AccountInfo;
 use alloy::primitives::{
     Address, B256, Bytes, KECCAK256_EMPTY, U256, keccak256,
     map::{HashMap, HashSet},
 };
 use parking_lot::Mutex;
+use praline_chain_hot::account_info::AccountInfo;
 use serde::{Deserialize, Serialize};
 use std::{fmt, sync::Arc};
 
@@ -23,9 +23,7 @@ pub use speculation::Speculation;
 
 /// The largest list of facts in bytes, which must fit into a log entry.
 pub const FACTS_BYTES_MAX: usize = 8 << 20;
-/// The number of facts that one request may fetch, however they depend on each other. A run with 30,000,000 gas reads
-/// fewer than 15,000.
-pub const REQUEST_FACTS_MAX: usize = 25_000;
+pub use crate::limits::defaults::REQUEST_FACTS_MAX;
 
 /// The key of a fact.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

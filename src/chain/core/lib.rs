@@ -12,7 +12,6 @@ pub mod archive;
 pub mod audit;
 pub mod block;
 mod build;
-pub mod cancel;
 pub mod chaos;
 mod cheats;
 pub mod command;
@@ -30,7 +29,6 @@ pub mod holder;
 pub mod import;
 pub mod keyring;
 pub mod l2;
-pub mod limits;
 pub mod mocks;
 pub mod pending;
 mod persistent;
@@ -71,6 +69,7 @@ pub use fork::{
     hardfork_at,
 };
 pub use hardfork_config::{ForkConfig, ForkConfigs};
+pub use praline_chain_hot::{cancel, limits, node_limits};
 pub use rejection::Rejection;
 pub use replication::{
     appendix,

@@ -241,3 +241,9 @@ fn count_advice(got: u64, previous: u64) -> &'static str {
         ""
     }
 }
+
+impl From<crate::limits::Exceeded> for Rejection {
+    fn from(exceeded: crate::limits::Exceeded) -> Self {
+        Self::InvalidValue(exceeded.into())
+    }
+}

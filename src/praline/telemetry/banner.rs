@@ -23,6 +23,9 @@ use serde_json::json;
 use std::{fmt::Write as _, net::SocketAddr, path::PathBuf, sync::Arc};
 
 const RULE: &str = "==================";
+/// The line that a binary of the `dev` profile prints.
+const SLOW_BUILD: &str =
+    "This build is for trying Praline. For a fast one, run `cargo install --locked --path .`";
 
 /// Where the data is stored.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -103,6 +106,9 @@ impl Banner<'_> {
         }
         if let Some(warning) = FoundArtifacts::of(self.config).and_then(|found| found.warning()) {
             printer.warning(&warning);
+        }
+        if env!("PRALINE_BUILD_PROFILE") == "debug" {
+            printer.text(SLOW_BUILD.to_owned());
         }
         for node in self.nodes {
             printer.text(format!("Listening on {}", node.rpc));

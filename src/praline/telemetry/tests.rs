@@ -176,6 +176,17 @@ Connect your wallet, your tests or cast to any node.
 }
 
 #[test]
+fn only_a_build_of_the_dev_profile_names_the_fast_one() {
+    let is_dev = std::env::current_exe()
+        .unwrap()
+        .parent()
+        .unwrap()
+        .ends_with("debug/deps");
+    let (stdout, _) = print_banner(Format::Text);
+    assert_eq!(stdout.contains("`cargo install --locked --path .`"), is_dev);
+}
+
+#[test]
 fn quiet_prints_nothing_and_json_one_object_a_line() {
     assert_eq!(print_banner(Format::Quiet), (String::new(), String::new()));
     let (stdout, _) = print_banner(Format::Json);

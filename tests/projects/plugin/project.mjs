@@ -55,7 +55,7 @@ export function projectOf(version, release) {
   for (const name of ['package.json', 'test']) copy(join(source, name), name);
   for (const name of ['contracts', 'plugin/sources']) copy(join(projects, name), 'contracts');
   copy(join(projects, 'plugin/specs'), 'specs');
-  copy(join(root, 'scripts/npm/praline'), 'node_modules/praline-node');
+  copy(join(root, 'src/npm'), 'node_modules/praline-node');
   if (version === 2) copy(join(projects, 'plugin/neighbours.cjs'), 'neighbours.config.js');
   if (release) {
     const link = (name, as = name) => symlinkSync(join(projects, 'plugin/versions/node_modules', name), join(folder, 'node_modules', as));

@@ -144,7 +144,7 @@ impl Layer {
             freed += traces.len();
         }
         for (number, block) in take_above(&mut self.blocks, point.block_number) {
-            debug_assert_eq!(number, block.header.number);
+            assert_eq!(number, block.header.number);
             freed += block.size_estimate();
             self.numbers.remove(&block.hash);
             for transaction in &block.transactions {

@@ -5,8 +5,7 @@ use super::{
     environment::{ValidationMode, block_environment},
     execute::ExecutionError,
     overlay_database::OverlayDatabase,
-    strict::{BlockEvm, CollisionInspector, StrictRules},
-    time_limit::{StopFlag, TimeLimitInspector},
+    strict::{BlockEvm, StrictRules},
 };
 use crate::{
     cancel::NEVER_CANCELLED,
@@ -14,7 +13,9 @@ use crate::{
     state::{BlockHashes, State, StateOverlay, Unknown},
 };
 use alloy::consensus::Header;
-use alloy_evm::{EthEvmFactory, EvmFactory as _, block::SystemCaller};
+use alloy_evm::block::SystemCaller;
+use praline_chain_hot::time_limit::{StopFlag, TimeLimitInspector};
+use std::cell::RefCell;
 
 /// Returns `state` after the system calls that begin the block with this header.
 pub(crate) fn state_at_start(
@@ -31,16 +32,16 @@ pub(crate) fn state_at_start(
         apply_dao_fork(&mut overlay)?;
     }
     let called = {
-        let evm = EthEvmFactory::default().create_evm_with_inspector(
-            OverlayDatabase::new(&mut overlay, block_hash, &rules, &NEVER_CANCELLED),
-            block_environment(spec, chain_id, header),
-            (
-                TimeLimitInspector::new(None, false, StopFlag::default()),
-                CollisionInspector::default(),
-            ),
-        );
+        let database = RefCell::new(OverlayDatabase::new(
+            &mut overlay,
+            block_hash,
+            &rules,
+            &NEVER_CANCELLED,
+        ));
+        let environment = block_environment(spec, chain_id, header);
+        let unlimited = TimeLimitInspector::new(None, false, StopFlag::default());
         let strict = StrictRules::new(ValidationMode::DevChain, spec, &rules);
-        let mut evm = BlockEvm::new(evm, strict);
+        let mut evm = BlockEvm::new(&database, environment, unlimited, strict);
         SystemCaller::new(rules).apply_pre_execution_changes(header, &mut evm)
     };
     let missing = overlay.take_missing();

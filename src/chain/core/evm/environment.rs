@@ -1,12 +1,12 @@
 //! Creates the environment of an EVM run from the chain spec and a block's header.
 
-use super::time_limit::{MEMORY, memory_gas};
 use crate::{
     limits::{Exceeded, NodeLimits},
     spec::{ChainSpec, ForkRules, Hardfork},
 };
 use alloy::consensus::Header;
 use alloy_evm::{EvmEnv, spec_by_timestamp_and_block_number};
+use praline_chain_hot::time_limit::{MEMORY, memory_gas};
 use revm::{
     context::{
         Cfg as _, CfgEnv,

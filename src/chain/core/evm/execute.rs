@@ -10,8 +10,7 @@ use super::{
     ecrecover::{self, Signatures},
     environment::{ValidationMode, block_environment, strict_environment},
     overlay_database::{AccessRecord, DatabaseError, OverlayDatabase},
-    strict::{BlockEvm, CollisionInspector, StrictRules},
-    time_limit::{StopFlag, TimeLimit, TimeLimitInspector, limit_precompiles, log_bytes},
+    strict::{BlockEvm, StrictRules},
 };
 use crate::{
     block::ReceiptRecord,
@@ -32,18 +31,22 @@ use alloy::{
     primitives::{Address, B256, Bytes, Log},
 };
 use alloy_evm::{
-    Evm, EvmFactory, FromRecoveredTx as _,
+    Evm, FromRecoveredTx as _,
     block::{BlockExecutionError, BlockExecutor, BlockValidationError, TxResult},
     eth::{
-        EthBlockExecutionCtx, EthBlockExecutor, EthEvmFactory, eip6110,
+        EthBlockExecutionCtx, EthBlockExecutor, eip6110,
         receipt_builder::{ReceiptBuilder, ReceiptBuilderCtx},
     },
+};
+use praline_chain_hot::time_limit::{
+    StopFlag, TOO_SLOW, TimeLimit, TimeLimitInspector, limit_precompiles, log_bytes,
+    may_exceed_precompile_gas, transaction_memory_bytes, used_up,
 };
 use revm::context::{
     Cfg as _, TxEnv,
     result::{ExecutionResult, InvalidTransaction, Output},
 };
-use std::{borrow::Cow, sync::Arc};
+use std::{borrow::Cow, cell::RefCell, sync::Arc};
 
 /// The reason why a block cannot be executed.
 #[derive(Debug, thiserror::Error)]
@@ -72,10 +75,6 @@ impl From<ExecutionError> for Rejection {
         }
     }
 }
-
-/// The reason for a transaction that the time limit has stopped.
-pub(crate) const TOO_SLOW: &str =
-    "the block's execution takes longer than half of `cluster.write_timeout_ms`";
 
 /// The reason why a transaction is not included in the block.
 #[derive(Debug)]
@@ -187,12 +186,12 @@ pub fn execute_recording(
         apply_dao_fork(overlay)?;
     }
     let mut access_list = AccessListBuilder::new(&rules);
-    let database = OverlayDatabase {
+    let database = RefCell::new(OverlayDatabase {
         accesses,
         access_list: access_list.as_mut(),
         tracks_occupied: input.validation.has_storage_collisions(&rules),
         ..OverlayDatabase::new(overlay, input.block_hash, &rules, &NEVER_CANCELLED)
-    };
+    });
     let environment = match input.validation {
         ValidationMode::DevChain => block_environment,
         ValidationMode::Ethereum | ValidationMode::EarlierImport => strict_environment,
@@ -200,23 +199,19 @@ pub fn execute_recording(
     let mut environment = environment(input.spec, input.chain_id, input.header);
     let limits_memory = input.limit.is_some() && input.spec.dev.memory_bytes.is_none();
     if let Some(limit) = input.limit.filter(|_| limits_memory) {
-        environment.cfg_env.memory_limit = limit.limits.transaction_memory_bytes.value as u64;
+        environment.cfg_env.memory_limit = transaction_memory_bytes(limit);
     }
     let stopped = StopFlag::default();
-    let inspector = (
-        TimeLimitInspector::new(input.limit, limits_memory, stopped.clone()),
-        CollisionInspector::default(),
-    );
-    let factory = EthEvmFactory::default();
-    let mut evm = factory.create_evm_with_inspector(database, environment, inspector);
+    let inspector = TimeLimitInspector::new(input.limit, limits_memory, stopped.clone());
+    let strict = StrictRules::new(input.validation, input.spec, &rules);
+    let mut evm = BlockEvm::new(&database, environment, inspector, strict);
     ecrecover::impersonate(evm.precompiles_mut(), input.signatures);
-    let evm = BlockEvm::new(evm, StrictRules::new(input.validation, input.spec, &rules));
     let mut executor = EthBlockExecutor::new(evm, execution_context(input), rules, Receipts);
     executor
         .apply_pre_execution_changes()
         .map_err(block_error)?;
-    collect_unknown(&mut executor)?;
-    executor.evm_mut().db_mut().end_step();
+    collect_unknown(database.borrow_mut().overlay)?;
+    executor.evm().database().end_step();
     let ExecutedTransactions {
         transactions,
         details,
@@ -301,7 +296,7 @@ struct ExecutedTransactions {
     console_callers: Vec<B256>,
 }
 
-fn run_transactions<'d, 'w, E>(
+fn run_transactions<'a, 'd: 'a, 'w, E>(
     executor: &mut E,
     source: &mut dyn TransactionSource,
     rules: &ForkRules,
@@ -309,7 +304,7 @@ fn run_transactions<'d, 'w, E>(
     stopped: &StopFlag,
 ) -> Result<ExecutedTransactions, ExecutionError>
 where
-    E: BlockExecutor<Transaction = Envelope, Receipt = ReceiptEnvelope, Evm = BlockEvm<'d, 'w>>,
+    E: BlockExecutor<Transaction = Envelope, Receipt = ReceiptEnvelope, Evm = BlockEvm<'a, 'd, 'w>>,
 {
     let limit = input.limit;
     let (mut transactions, mut details) = (Vec::new(), Vec::new());
@@ -326,7 +321,8 @@ where
         }
         let (config, gas) = (executor.evm().cfg_env(), transaction.envelope.gas_limit());
         let (spec, gas) = (config.spec, gas.min(config.tx_gas_limit_cap()));
-        if let Some(limit) = for_precompiles.take_if(|limit| gas > limit.precompile_gas()) {
+        if let Some(limit) = for_precompiles.take_if(|limit| may_exceed_precompile_gas(*limit, gas))
+        {
             limit_precompiles(executor.evm_mut().precompiles_mut(), spec, limit, stopped);
         }
         let is_watched = TimeLimitInspector::is_needed(limit, gas);
@@ -340,7 +336,7 @@ where
         let output = output.and_then(|output| with_valid_deposits(rules, output));
         let (is_stopped, exceeded) = stopped.take();
         // A result with guessed values is dropped.
-        let missing = executor.evm_mut().db_mut().overlay.take_missing();
+        let missing = executor.evm().database().overlay.take_missing();
         if !missing.is_empty() {
             is_late |= is_stopped;
             source.refused(&transaction, Exclusion::MissingFacts(missing))?;
@@ -368,13 +364,13 @@ where
         logged += logs.iter().map(log_bytes).sum::<usize>();
         let created = created_address(&output.result().result, &transaction);
         let gas = executor.commit_transaction(output);
-        executor.evm_mut().db_mut().end_step();
+        executor.evm().database().end_step();
         details.push(ReceiptDetail {
             gas_used: gas.tx_gas_used(),
             created,
             l2: executor.evm_mut().l2_receipt.take().map(Box::new),
             root: (!rules.is_active(Hardfork::Byzantium))
-                .then(|| executor.evm().db().overlay.state().root()),
+                .then(|| executor.evm().database().overlay.state().root()),
         });
         transactions.push(transaction);
     }
@@ -383,18 +379,6 @@ where
         details,
         console_callers,
     })
-}
-
-/// Returns why a block takes no further transaction. The first transaction runs even after the deadline.
-fn used_up(limit: TimeLimit<'_>, logged: usize, has_begun: bool) -> Option<String> {
-    match limit
-        .limits
-        .log_bytes
-        .check(logged, "bytes of logs in a block")
-    {
-        Err(exceeded) => Some(exceeded.into()),
-        Ok(()) => (has_begun && limit.is_over()).then(|| TOO_SLOW.to_owned()),
-    }
 }
 
 /// Returns the address of the contract that a transaction creates, also if it fails.
@@ -432,11 +416,7 @@ fn with_valid_deposits<T: TxResult>(
 }
 
 /// Checks that the system calls needed no unknown facts, and collects those of the transactions.
-fn collect_unknown<'d, E>(executor: &mut E) -> Result<(), ExecutionError>
-where
-    E: BlockExecutor<Evm: Evm<DB = OverlayDatabase<'d>>>,
-{
-    let overlay = &mut *executor.evm_mut().db_mut().overlay;
+fn collect_unknown(overlay: &mut StateOverlay) -> Result<(), ExecutionError> {
     overlay.read_unknown(Unknown::Collected);
     let missing = overlay.take_missing();
     if missing.is_empty() {

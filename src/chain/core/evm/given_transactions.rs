@@ -1,7 +1,8 @@
 //! Provides the transactions of a given block to its execution.
 
-use super::execute::{Exclusion, ExecutionError, TOO_SLOW, TransactionSource};
+use super::execute::{Exclusion, ExecutionError, TransactionSource};
 use crate::transaction::SignedTransaction;
+use praline_chain_hot::time_limit::TOO_SLOW;
 use std::sync::Arc;
 
 /// The transactions of a given block; if one cannot be included, the execution fails.

@@ -30,4 +30,8 @@ pub mod precompiles;
 #[doc(hidden)]
 pub mod strict;
 mod system_calls;
-pub mod time_limit;
+
+/// Limits the time and the memory for executing a block while it is built.
+pub mod time_limit {
+    pub use praline_chain_hot::time_limit::{CHANGES, TimeLimit};
+}

@@ -13,10 +13,7 @@
 //! For the same reason `check_prague` runs once, before a block goes into the log. A stored block does not
 //! say whether it was imported, so traces derive EIP-1283 and EIP-7610 from its receipts (`trace/replay.rs`).
 
-use super::{
-    environment::ValidationMode, overlay_database::OverlayDatabase, system_calls,
-    time_limit::TimeLimitInspector,
-};
+use super::{environment::ValidationMode, overlay_database::OverlayDatabase, system_calls};
 use crate::{
     l2::{L2Receipt, L2Rules},
     spec::{ChainSpec, ForkRules, Hardfork},
@@ -31,34 +28,40 @@ use alloy::{
         eip7251::CONSOLIDATION_REQUEST_PREDEPLOY_ADDRESS,
         eip8282::{BUILDER_DEPOSIT_CONTRACT_ADDRESS, BUILDER_EXIT_CONTRACT_ADDRESS},
     },
-    primitives::{Address, B256, Bytes, KECCAK256_EMPTY, Log, U256, b256, map::AddressSet},
+    primitives::{Address, B256, Bytes, KECCAK256_EMPTY, Log, U256, b256},
 };
 use alloy_evm::{
     Database, Evm, EvmEnv,
     eth::{EthEvm, EthEvmBuilder},
     precompiles::PrecompilesMap,
 };
+use praline_chain_hot::{
+    evm::{BlockInspector, CompiledEvm, SharedDatabase, new_evm, transact},
+    time_limit::TimeLimitInspector,
+};
 use revm::{
-    ExecuteEvm as _, Inspector,
+    ExecuteEvm as _,
     bytecode::opcode::SSTORE,
     context::{
         BlockEnv, CfgEnv, ContextTr, JournalTr, Transaction as _, TxEnv,
         result::{EVMError, HaltReason, ResultAndState},
     },
-    context_interface::{
-        cfg::gas_params::GasId, journaled_state::account::JournaledAccountTr as _,
-    },
+    context_interface::cfg::gas_params::GasId,
+    database_interface::ErasedError,
     handler::{EvmTr, EvmTrError, FrameResult, FrameTr, Handler, SystemCallTx as _},
     interpreter::{
-        CreateInputs, CreateOutcome, Gas, GasTracker, Host, InitialAndFloorGas, Instruction,
-        InstructionContext, InstructionExecResult, InstructionResult, InterpreterResult,
-        InterpreterTypes, instructions::host::sstore_with_gas_accounting,
-        interpreter_action::FrameInit,
+        GasTracker, Host, InitialAndFloorGas, Instruction, InstructionContext,
+        InstructionExecResult, InstructionResult, InterpreterTypes,
+        instructions::host::sstore_with_gas_accounting, interpreter_action::FrameInit,
     },
     primitives::hardfork::SpecId,
     state::EvmState,
 };
-use std::{marker::PhantomData, sync::Arc};
+use std::{
+    cell::{RefCell, RefMut},
+    marker::PhantomData,
+    sync::Arc,
+};
 
 /// The gas of a system call (EIP-4788 and later ones).
 const SYSTEM_CALL_GAS: u64 = 30_000_000;
@@ -117,41 +120,6 @@ fn sstore_with_net_gas<H: Host + ?Sized, W: InterpreterTypes>(
     })
 }
 
-/// Reports a collision for creations at addresses with storage (EIP-7610).
-#[derive(Debug, Default)]
-pub(super) struct CollisionInspector {
-    /// Addresses with storage, without nonce and code.
-    occupied: AddressSet,
-}
-
-impl<C: ContextTr> Inspector<C> for CollisionInspector {
-    fn create(&mut self, context: &mut C, inputs: &mut CreateInputs) -> Option<CreateOutcome> {
-        let journal = context.journal_mut();
-        let created = {
-            let mut caller = journal.load_account_mut(inputs.caller()).ok()?;
-            let nonce = caller.nonce();
-            // revm reports these failures itself, and they come first.
-            if *caller.balance() < inputs.value() || nonce == u64::MAX {
-                return None;
-            }
-            let created = inputs.created_address(nonce);
-            if !self.occupied.contains(&created) {
-                return None;
-            }
-            caller.bump_nonce();
-            created
-        };
-        // This makes the address warm (EIP-2929).
-        journal.load_account(created).ok()?;
-        let result = InterpreterResult::new(
-            InstructionResult::CreateCollision,
-            Bytes::new(),
-            Gas::new(inputs.gas_limit()),
-        );
-        Some(CreateOutcome::new(result, None))
-    }
-}
-
 /// Runs a system call, whose gas above [`SYSTEM_CALL_GAS`] is a reservoir (EIP-8037).
 struct SystemHandler<E, Error>(PhantomData<(E, Error)>);
 
@@ -172,10 +140,6 @@ where
         GasTracker::new(limit, SYSTEM_CALL_GAS, limit - SYSTEM_CALL_GAS)
     }
 }
-
-/// The EVM of alloy-evm.
-type InnerEvm<'a, 'w> =
-    EthEvm<OverlayDatabase<'a>, (TimeLimitInspector<'w>, CollisionInspector), PrecompilesMap>;
 
 /// The rules of this module that apply to a block.
 #[derive(Clone, Copy, Debug)]
@@ -200,8 +164,9 @@ impl StrictRules {
 /// The EVM for the transactions of a block, with the rules of this module where they apply.
 #[derive(derive_more::Debug)]
 #[debug("BlockEvm")]
-pub(super) struct BlockEvm<'a, 'w> {
-    inner: InnerEvm<'a, 'w>,
+pub(super) struct BlockEvm<'a, 'd, 'w> {
+    inner: CompiledEvm<'a, 'w>,
+    database: &'a RefCell<OverlayDatabase<'d>>,
     /// The block for alloy-evm's executor, which compares the gas of transactions with its limit even if the config
     /// disables that. Contracts see the one of `inner`.
     block: BlockEnv,
@@ -213,8 +178,14 @@ pub(super) struct BlockEvm<'a, 'w> {
     pub(super) l2_receipt: Option<L2Receipt>,
 }
 
-impl<'a, 'w> BlockEvm<'a, 'w> {
-    pub(super) fn new(inner: InnerEvm<'a, 'w>, rules: StrictRules) -> Self {
+impl<'a, 'd, 'w> BlockEvm<'a, 'd, 'w> {
+    pub(super) fn new(
+        database: &'a RefCell<OverlayDatabase<'d>>,
+        environment: EvmEnv,
+        time_limit: TimeLimitInspector<'w>,
+        rules: StrictRules,
+    ) -> Self {
+        let inner = new_evm(SharedDatabase::new(database), environment, time_limit);
         let mut inner = rules.l2.prepare(inner);
         if rules.has_net_gas {
             inner = with_net_gas(inner);
@@ -227,6 +198,7 @@ impl<'a, 'w> BlockEvm<'a, 'w> {
         }
         Self {
             inner,
+            database,
             block,
             is_strict: rules.is_strict,
             l2: rules.l2,
@@ -235,9 +207,14 @@ impl<'a, 'w> BlockEvm<'a, 'w> {
         }
     }
 
+    /// Borrows the database between two runs.
+    pub(super) fn database(&self) -> RefMut<'a, OverlayDatabase<'d>> {
+        self.database.borrow_mut()
+    }
+
     fn run(&mut self, tx: TxEnv) -> Result<ResultAndState, <Self as Evm>::Error> {
         let Some(signed) = &self.signed else {
-            return self.inner.transact_raw(tx);
+            return transact(&mut self.inner, tx);
         };
         let (outcome, receipt) = self.l2.transact(&mut self.inner, signed, tx)?;
         self.l2_receipt = receipt;
@@ -246,7 +223,7 @@ impl<'a, 'w> BlockEvm<'a, 'w> {
 
     /// Copies the addresses with storage from the last run to the inspector, and returns whether there are new ones.
     fn record_occupied(&mut self) -> bool {
-        let met = std::mem::take(&mut self.inner.db_mut().occupied);
+        let met = std::mem::take(&mut self.database().occupied);
         let known = &mut self.inner.inspector_mut().1.occupied;
         let before = known.len();
         known.extend(met);
@@ -254,15 +231,15 @@ impl<'a, 'w> BlockEvm<'a, 'w> {
     }
 }
 
-impl<'a, 'w> Evm for BlockEvm<'a, 'w> {
-    type DB = OverlayDatabase<'a>;
+impl<'a, 'w> Evm for BlockEvm<'a, '_, 'w> {
+    type DB = SharedDatabase<'a>;
     type Tx = TxEnv;
-    type Error = EVMError<super::overlay_database::DatabaseError>;
+    type Error = EVMError<ErasedError>;
     type HaltReason = HaltReason;
     type Spec = SpecId;
     type BlockEnv = BlockEnv;
     type Precompiles = PrecompilesMap;
-    type Inspector = (TimeLimitInspector<'w>, CollisionInspector);
+    type Inspector = BlockInspector<'w>;
 
     fn block(&self) -> &BlockEnv {
         &self.block
@@ -296,10 +273,9 @@ impl<'a, 'w> Evm for BlockEvm<'a, 'w> {
         contract: Address,
         data: Bytes,
     ) -> Result<ResultAndState, Self::Error> {
-        let context = self.inner.ctx_mut();
-        let database = &mut context.journaled_state.database;
-        let known = system_calls::without_evm(database, &context.block, contract, &data);
-        if let Some(outcome) = known.map_err(EVMError::Database)? {
+        let known =
+            system_calls::without_evm(&mut self.database(), self.inner.block(), contract, &data);
+        if let Some(outcome) = known.map_err(ErasedError::new)? {
             return Ok(outcome);
         }
         work::count(Work::SystemCall);

@@ -48,7 +48,7 @@ impl TransactionSource for Replayed<'_> {
             | Exclusion::Exceeds(reason)
             | Exclusion::Late(reason) => reason,
             Exclusion::DoesNotFit => "it exceeds the rest of the block's gas".to_owned(),
-            Exclusion::TooSlow => crate::evm::execute::TOO_SLOW.to_owned(),
+            Exclusion::TooSlow => praline_chain_hot::time_limit::TOO_SLOW.to_owned(),
         };
         Err(ExecutionError::InvalidTransaction {
             hash: *transaction.hash(),

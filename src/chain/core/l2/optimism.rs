@@ -166,7 +166,7 @@ pub(super) fn transact<D: Database, I: Inspector<EthEvmContext<D>>>(
     journal
         .load_account_mut(sender)?
         .set_balance(balance - prepaid);
-    let mut outcome = evm.transact_raw(run)?;
+    let mut outcome = praline_chain_hot::evm::transact(evm, run)?;
     let gas = outcome.result.tx_gas_used();
     let base_fee = U256::from(evm.block().basefee) * U256::from(gas);
     for (address, amount) in [
@@ -202,7 +202,7 @@ fn run_deposit<D: Database, I: Inspector<EthEvmContext<D>>>(
         context.cfg.disable_base_fee,
         context.cfg.disable_nonce_check,
     ) = (true, true);
-    let outcome = evm.transact_raw(run);
+    let outcome = praline_chain_hot::evm::transact(evm, run);
     let config = &mut evm.ctx_mut().cfg;
     (config.disable_base_fee, config.disable_nonce_check) = checks;
     let reason = match outcome {

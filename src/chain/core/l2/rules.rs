@@ -193,6 +193,9 @@ impl L2Rules {
         }
         let l1_block = self.family.l1_block(evm.block().number.saturating_to());
         let run = self.priced(run, evm.block().basefee);
-        Ok((evm.transact_raw(run)?, l1_block.map(L2Receipt::Arbitrum)))
+        Ok((
+            praline_chain_hot::evm::transact(evm, run)?,
+            l1_block.map(L2Receipt::Arbitrum),
+        ))
     }
 }

@@ -7,18 +7,15 @@
 //!
 //! *Invariant.* A storage trie has no zero slots, and the account trie no accounts that EIP-161 calls dead.
 
-pub(crate) mod account_info;
 mod build;
 mod changes;
 mod compare;
 mod diff;
 mod known;
-mod leaf;
 mod overlay;
 mod size;
 #[cfg(test)]
 mod tests;
-mod trie;
 mod witness;
 
 use crate::facts::FactKey;
@@ -28,6 +25,7 @@ use known::{Known, NotKnown};
 pub(crate) use leaf::hashed_address;
 pub use leaf::limit_hash_cache;
 use leaf::{Account, Slot, hashed_slot};
+use praline_chain_hot::{account_info, leaf, trie};
 use revm::bytecode::Bytecode;
 use trie::Trie;
 

@@ -21,7 +21,7 @@ mod path;
 mod tests;
 mod witness;
 
-pub(super) use build::Leaves;
+pub use build::Leaves;
 
 use alloy::primitives::B256;
 use node::{Branch, Node};
@@ -30,14 +30,14 @@ use std::{fmt, mem};
 use triomphe::Arc;
 
 /// A value in a leaf.
-pub(super) trait TrieValue: Clone {
+pub trait TrieValue: Clone {
     /// Appends the RLP that the trie hashes.
     fn encode_value(&self, out: &mut Vec<u8>);
 }
 
 /// A persistent map whose root hash commits to its content.
 #[derive(Clone)]
-pub(super) struct Trie<V> {
+pub struct Trie<V> {
     root: Option<Node<V>>,
 }
 
@@ -59,7 +59,8 @@ impl<V> fmt::Debug for Trie<V> {
 
 impl<V> Trie<V> {
     /// Returns the value of a key.
-    pub(super) fn get(&self, key: &B256) -> Option<&V> {
+    #[inline(never)]
+    pub fn get(&self, key: &B256) -> Option<&V> {
         let mut node = self.root.as_ref()?;
         let mut depth = 0;
         loop {
@@ -72,29 +73,32 @@ impl<V> Trie<V> {
         }
     }
 
-    pub(super) fn is_empty(&self) -> bool {
+    /// Returns whether the trie has no keys.
+    pub fn is_empty(&self) -> bool {
         self.root.is_none()
     }
 
     /// Returns all keys and values, in the order of the keys.
-    pub(super) fn iter(&self) -> impl Iterator<Item = (&B256, &V)> {
+    pub fn iter(&self) -> impl Iterator<Item = (&B256, &V)> {
         iter::Iter::new(self.root.as_ref())
     }
 
     /// Returns those from the key `first` on.
-    pub(super) fn iter_from(&self, first: B256) -> impl Iterator<Item = (&B256, &V)> {
+    pub fn iter_from(&self, first: B256) -> impl Iterator<Item = (&B256, &V)> {
         iter::Iter::from_key(self.root.as_ref(), &first)
     }
 
     /// Returns all values in no particular order, which is faster on a large trie.
-    pub(super) fn values(&self) -> Vec<&V> {
+    #[inline(never)]
+    pub fn values(&self) -> Vec<&V> {
         self.root.as_ref().map(iter::by_levels).unwrap_or_default()
     }
 }
 
 impl<V: TrieValue> Trie<V> {
     /// Returns the value of a key for a change, and invalidates the hashes on the path to it.
-    pub(super) fn get_mut(&mut self, key: &B256) -> Option<&mut V> {
+    #[inline(never)]
+    pub fn get_mut(&mut self, key: &B256) -> Option<&mut V> {
         // A missing key must not invalidate any hash.
         self.get(key)?;
         let mut node = self.root.as_mut()?;
@@ -112,7 +116,8 @@ impl<V: TrieValue> Trie<V> {
     }
 
     /// Sets the value of a key and returns the previous one.
-    pub(super) fn insert(&mut self, key: B256, value: V) -> Option<V> {
+    #[inline(never)]
+    pub fn insert(&mut self, key: B256, value: V) -> Option<V> {
         let Some(mut node) = self.root.as_mut() else {
             self.root = Some(Node::leaf(key, value));
             return None;
@@ -146,7 +151,8 @@ impl<V: TrieValue> Trie<V> {
     }
 
     /// Removes a key and returns its value.
-    pub(super) fn remove(&mut self, key: &B256) -> Option<V> {
+    #[inline(never)]
+    pub fn remove(&mut self, key: &B256) -> Option<V> {
         // A missing key must not invalidate any hash.
         let value = self.get(key)?.clone();
         if !remove_at(self.root.as_mut()?, 0, key) {

@@ -8,11 +8,7 @@ type Pair<'a, V> = (Option<&'a Node<V>>, Option<&'a Node<V>>);
 
 impl<V> Trie<V> {
     /// Passes the values in this trie and in `other` to `visit`, for each key at which they may differ. Nothing is hashed.
-    pub(in super::super) fn compare(
-        &self,
-        other: &Self,
-        visit: &mut impl FnMut(Option<&V>, Option<&V>),
-    ) {
+    pub fn compare(&self, other: &Self, visit: &mut impl FnMut(Option<&V>, Option<&V>)) {
         if let Some(roots) = unless_equal(self.root.as_ref(), other.root.as_ref()) {
             compare(roots, visit);
         }

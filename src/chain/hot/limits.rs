@@ -5,7 +5,7 @@
 #[doc(hidden)]
 pub mod defaults;
 
-use crate::{cancel::CancelFlag, rejection::Rejection};
+use crate::cancel::CancelFlag;
 use std::{fmt, sync::Arc};
 
 /// Passes rows to a macro, and these behind them, in the form of the server's table.
@@ -16,7 +16,7 @@ macro_rules! node_limits {
         $then! {
             $($rows)*
             /// Forks: Accounts and storage slots that one call fetches from upstream.
-            fork_facts: usize, fork_facts_max: NonZeroU32 = $crate::facts::REQUEST_FACTS_MAX as u64, [1, 1, 5];
+            fork_facts: usize, fork_facts_max: NonZeroU32 = $crate::limits::defaults::REQUEST_FACTS_MAX as u64, [1, 1, 5];
             /// Calls, simulations and proofs: Blocks in `eth_simulateV1`, including those that fill gaps. As in geth,
             /// the error is -38026.
             simulated_blocks: usize, simulated_blocks_max: NonZeroU32 = $crate::limits::defaults::SIMULATED_BLOCKS_MAX, [1, 1, 1];
@@ -186,11 +186,5 @@ impl Exceeded {
 impl From<Exceeded> for String {
     fn from(exceeded: Exceeded) -> Self {
         exceeded.0
-    }
-}
-
-impl From<Exceeded> for Rejection {
-    fn from(exceeded: Exceeded) -> Self {
-        Self::InvalidValue(exceeded.0)
     }
 }

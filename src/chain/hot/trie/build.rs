@@ -21,7 +21,7 @@ type Entry<V> = (u64, Arc<Leaf<V>>);
 /// The leaves of a new trie, in any order. Of equal keys the first counts.
 #[derive(derive_more::Debug)]
 #[debug("Leaves({})", _0.len())]
-pub(in super::super) struct Leaves<V>(Vec<Entry<V>>);
+pub struct Leaves<V>(Vec<Entry<V>>);
 
 impl<V> Default for Leaves<V> {
     fn default() -> Self {
@@ -30,13 +30,16 @@ impl<V> Default for Leaves<V> {
 }
 
 impl<V: TrieValue + Send + Sync> Leaves<V> {
-    pub(in super::super) fn push(&mut self, key: B256, value: V) {
+    /// Adds a leaf.
+    pub fn push(&mut self, key: B256, value: V) {
         let start = key.first_chunk().copied().unwrap_or_default();
         let leaf = Leaf::new(key, value);
         self.0.push((u64::from_be_bytes(start), leaf));
     }
 
-    pub(in super::super) fn into_trie(self) -> Trie<V> {
+    /// Builds the trie.
+    #[inline(never)]
+    pub fn into_trie(self) -> Trie<V> {
         let mut leaves = self.0;
         leaves.sort_by(|a, b| a.0.cmp(&b.0).then_with(|| a.1.key.cmp(&b.1.key)));
         leaves.dedup_by(|a, b| a.0 == b.0 && a.1.key == b.1.key);

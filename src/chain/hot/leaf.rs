@@ -10,10 +10,13 @@ use alloy_trie::TrieAccount;
 
 /// An account with its storage, and with its address, since the trie's key is only a hash.
 #[derive(Clone, Debug)]
-pub(super) struct Account {
-    pub(super) address: Address,
-    pub(super) info: AccountInfo,
-    pub(super) storage: Trie<Slot>,
+pub struct Account {
+    /// The address.
+    pub address: Address,
+    /// The nonce, the balance and the hash of the code.
+    pub info: AccountInfo,
+    /// The slots that are not zero.
+    pub storage: Trie<Slot>,
 }
 
 impl TrieValue for Account {
@@ -30,9 +33,11 @@ impl TrieValue for Account {
 
 /// A slot that is not zero, with its number, since the trie's key is only a hash.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Slot {
-    pub(super) slot: U256,
-    pub(super) value: U256,
+pub struct Slot {
+    /// The number of the slot.
+    pub slot: U256,
+    /// The stored word.
+    pub value: U256,
 }
 
 impl TrieValue for Slot {
@@ -53,11 +58,16 @@ pub fn limit_hash_cache() {
 
 /// Returns the key of an account in the trie. Most blocks and reads concern the same few addresses, so hashes are
 /// cached.
-pub(crate) fn hashed_address(address: impl AsRef<[u8]>) -> B256 {
-    keccak256_cached(address)
+pub fn hashed_address(address: impl AsRef<[u8]>) -> B256 {
+    cached_hash(address.as_ref())
 }
 
 /// Returns the key of a slot in a storage trie.
-pub(super) fn hashed_slot(slot: U256) -> B256 {
-    keccak256_cached(slot.to_be_bytes::<32>())
+pub fn hashed_slot(slot: U256) -> B256 {
+    cached_hash(&slot.to_be_bytes::<32>())
+}
+
+/// Hashes a key through the cache. It is not generic, so that this crate compiles it.
+fn cached_hash(key: &[u8]) -> B256 {
+    keccak256_cached(key)
 }

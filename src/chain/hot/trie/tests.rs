@@ -227,7 +227,7 @@ fn a_read_of_a_missing_key_keeps_all_hashes() {
 #[test]
 #[cfg(all(target_os = "linux", target_pointer_width = "64"))]
 fn nodes_stay_within_their_size_classes() {
-    use crate::state::leaf::{Account, Slot};
+    use crate::leaf::{Account, Slot};
     let with_count = |size: usize| size + size_of::<usize>();
     assert!(with_count(size_of::<Branch<Slot>>()) <= 64);
     assert!(with_count(size_of::<node::Leaf<Slot>>()) <= 160);

@@ -22,7 +22,7 @@ struct Walk<'a> {
 impl<V: TrieValue> Trie<V> {
     /// Adds the RLP of the nodes that are needed to read `keys` and to remove those for which `is_removed` returns
     /// `true`. The keys must be ascending and distinct.
-    pub(in super::super) fn witness(
+    pub fn witness(
         &self,
         keys: &[B256],
         is_removed: &dyn Fn(&B256) -> bool,

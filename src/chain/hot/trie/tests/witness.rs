@@ -1,7 +1,7 @@
 //! Checks that a witness alone is enough to read its keys and to remove some of them, in any order.
 
 use super::{Model, Word, key, value};
-use crate::state::trie::Trie;
+use crate::trie::Trie;
 use alloy::primitives::{B256, Bytes, keccak256};
 use alloy_rlp::Decodable as _;
 use alloy_trie::{

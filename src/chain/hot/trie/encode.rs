@@ -30,7 +30,8 @@ impl Scratch {
 
 impl<V: TrieValue> Trie<V> {
     /// Returns the root hash. Only nodes that changed since the last call, on this or an older version, are hashed.
-    pub(in super::super) fn root(&self) -> B256 {
+    #[inline(never)]
+    pub fn root(&self) -> B256 {
         let Some(root) = &self.root else {
             return EMPTY_ROOT_HASH;
         };
@@ -47,7 +48,8 @@ impl<V: TrieValue> Trie<V> {
     /// Hashes the nodes below the root, from the last child to the first. A second thread runs this beside
     /// [`Trie::root`], which starts with the first child. Each node is hashed once, by the thread that reaches it
     /// first.
-    pub(in super::super) fn hash_backwards(&self) {
+    #[inline(never)]
+    pub fn hash_backwards(&self) {
         if let Some(Node::Branch(branch)) = &self.root {
             for child in branch.children_from(0).iter().rev() {
                 child.hash(1);
@@ -57,7 +59,7 @@ impl<V: TrieValue> Trie<V> {
 
     /// Returns the nodes from the root to a key, which prove its value or its absence (EIP-1186). Nodes that are
     /// embedded in their parent are not listed, and an empty trie has none.
-    pub(in super::super) fn proof(&self, key: &B256) -> Vec<Bytes> {
+    pub fn proof(&self, key: &B256) -> Vec<Bytes> {
         let mut proof = Vec::new();
         let mut scratch = Scratch::new();
         let mut next = self.root.as_ref();

@@ -19,3 +19,6 @@ pub const KV_BYTES_MAX: usize = 128 << 20;
 pub const TOKENS_MAX: usize = 1_024;
 /// The default limit on the blocks of one simulation, counting those that fill gaps (geth's `maxSimulateBlocks`).
 pub const SIMULATED_BLOCKS_MAX: u64 = 256;
+/// The number of facts that one request may fetch, however they depend on each other. A run with 30,000,000 gas reads
+/// fewer than 15,000.
+pub const REQUEST_FACTS_MAX: usize = 25_000;

@@ -52,10 +52,14 @@ const SLOW_PRECOMPILES: [Address; 6] = [
 #[doc(hidden)]
 pub const CHANGES: &str = "changes of values in one execution";
 /// The subject of the limits on memory in a refusal.
-pub(super) const MEMORY: &str = "bytes of EVM memory";
+pub const MEMORY: &str = "bytes of EVM memory";
+
+/// The reason for a transaction that the time limit has stopped.
+pub const TOO_SLOW: &str =
+    "the block's execution takes longer than half of `cluster.write_timeout_ms`";
 
 /// Returns the memory that a log takes.
-pub(super) fn log_bytes(log: &Log) -> usize {
+pub fn log_bytes(log: &Log) -> usize {
     size_of::<Log>() + size_of_val(log.data.topics()) + log.data.data.len()
 }
 
@@ -64,7 +68,7 @@ pub(super) fn log_bytes(log: &Log) -> usize {
 #[debug("TimeLimit")]
 pub struct TimeLimit<'a> {
     is_over: &'a (dyn Fn() -> bool + Sync),
-    pub(super) limits: &'a NodeLimits,
+    limits: &'a NodeLimits,
     /// The length of the time, if the caller has named it.
     length_ms: Option<u64>,
 }
@@ -93,21 +97,43 @@ impl<'a> TimeLimit<'a> {
     }
 
     /// Returns the gas for one call of a slow precompile.
-    pub(super) fn precompile_gas(self) -> u64 {
+    fn precompile_gas(self) -> u64 {
         let in_time = self.length_ms.map_or(u64::MAX, |length_ms| {
             (length_ms.saturating_mul(PRECOMPILE_GAS_PER_MS)).max(UNWATCHED_GAS)
         });
         in_time.min(self.limits.precompile_gas.value as u64)
     }
 
-    pub(super) fn is_over(self) -> bool {
+    fn is_over(self) -> bool {
         (self.is_over)()
     }
 }
 
+/// Returns why a block takes no further transaction. The first transaction runs even after the deadline.
+pub fn used_up(limit: TimeLimit<'_>, logged: usize, has_begun: bool) -> Option<String> {
+    match limit
+        .limits
+        .log_bytes
+        .check(logged, "bytes of logs in a block")
+    {
+        Err(exceeded) => Some(exceeded.into()),
+        Ok(()) => (has_begun && limit.is_over()).then(|| TOO_SLOW.to_owned()),
+    }
+}
+
+/// Returns whether a transaction has so much gas that it needs [`limit_precompiles`].
+pub fn may_exceed_precompile_gas(limit: TimeLimit<'_>, gas: u64) -> bool {
+    gas > limit.precompile_gas()
+}
+
+/// Returns the bytes of EVM memory that one transaction may use.
+pub fn transaction_memory_bytes(limit: TimeLimit<'_>) -> u64 {
+    limit.limits.transaction_memory_bytes.value as u64
+}
+
 /// A flag that is set when a limit stops a transaction.
 #[derive(Clone, Debug, Default)]
-pub(super) struct StopFlag(Arc<Watched>);
+pub struct StopFlag(Arc<Watched>);
 
 /// The state of the running transaction.
 #[derive(Debug, Default)]
@@ -134,7 +160,7 @@ impl StopFlag {
 
     /// Returns whether the last transaction was stopped, and by which limit other than the time. Resets the state for
     /// the next one.
-    pub(super) fn take(&self) -> (bool, Option<Exceeded>) {
+    pub fn take(&self) -> (bool, Option<Exceeded>) {
         self.0.log_bytes.store(0, Ordering::Relaxed);
         let is_stopped = self.0.is_stopped.swap(false, Ordering::Relaxed);
         (is_stopped, self.0.exceeded.lock().take())
@@ -142,7 +168,8 @@ impl StopFlag {
 }
 
 /// An inspector that stops the interpreter when the time is over.
-pub(super) struct TimeLimitInspector<'a> {
+#[derive(Debug)]
+pub struct TimeLimitInspector<'a> {
     limit: Option<TimeLimit<'a>>,
     stopped: StopFlag,
     steps: u32,
@@ -152,11 +179,8 @@ pub(super) struct TimeLimitInspector<'a> {
 }
 
 impl<'a> TimeLimitInspector<'a> {
-    pub(super) fn new(
-        limit: Option<TimeLimit<'a>>,
-        limits_memory: bool,
-        stopped: StopFlag,
-    ) -> Self {
+    /// Creates an inspector that sets `stopped` when it ends a transaction.
+    pub fn new(limit: Option<TimeLimit<'a>>, limits_memory: bool, stopped: StopFlag) -> Self {
         Self {
             limit,
             stopped,
@@ -179,7 +203,7 @@ impl<'a> TimeLimitInspector<'a> {
     }
 
     /// Returns whether a transaction with this gas limit can exceed the time limit.
-    pub(super) fn is_needed(limit: Option<TimeLimit<'_>>, gas_limit: u64) -> bool {
+    pub fn is_needed(limit: Option<TimeLimit<'_>>, gas_limit: u64) -> bool {
         limit.is_some() && gas_limit > UNWATCHED_GAS
     }
 }
@@ -234,7 +258,7 @@ impl<C: ContextTr<Journal: JournalExt>> Inspector<C> for TimeLimitInspector<'_> 
 }
 
 /// Returns the gas for a frame's memory.
-pub(super) fn memory_gas(bytes: u64) -> u64 {
+pub fn memory_gas(bytes: u64) -> u64 {
     let words = bytes / 32;
     3 * words + words * words / 512
 }
@@ -277,7 +301,7 @@ fn price(address: Address, input: &[u8], spec: SpecId) -> u64 {
 }
 
 /// Stops a transaction before a slow precompile spends more than its limit.
-pub(super) fn limit_precompiles(
+pub fn limit_precompiles(
     precompiles: &mut PrecompilesMap,
     spec: SpecId,
     limit: TimeLimit<'_>,
