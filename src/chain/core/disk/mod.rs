@@ -189,6 +189,21 @@ impl ChainStore {
     }
 }
 
+impl Drop for ChainStore {
+    fn drop(&mut self) {
+        // redb commits once more when it closes a file, and that can reach a damaged page which no read has touched.
+        let database = self.database.get_mut().take();
+        let closed = guarded(|| {
+            drop(database);
+            Ok(())
+        });
+        if let Err(failure) = closed {
+            let error = store_error(&self.path, failure);
+            tracing::error!(%error, "failed to close the chain's store");
+        }
+    }
+}
+
 const fn definition(table: Table) -> TableDefinition<'static, Bytes, Bytes> {
     TableDefinition::new(table.name())
 }
