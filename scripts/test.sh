@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # Runs the tests, in two tiers.
 #
-#   scripts/test.sh                 what shows that the product works: the Rust tests, client libraries, the page, projects
-#   scripts/test.sh --all           also the lints, browser tabs, the packages, and the upgrade from the last release
+#   scripts/test.sh                 the short first tier: unit tests, clusters with kills, some simulator seeds, client libraries
+#   scripts/test.sh --all           also the other Rust tests, the lints, the page, tabs, projects, the packages and the upgrade
+#   scripts/test.sh --rest          only what --all adds
 #   scripts/test.sh STEP…           these steps, after the builds and installs that they need
 #   scripts/test.sh --only STEP…    these steps alone, with whatever is built and installed; PRALINE names another program
 #
@@ -24,10 +25,12 @@ source scripts/tools.sh
 # same directory. The tests in `timed` have tight time limits, so nothing runs beside them.
 installs='clients-install pip recipes-install npm-install projects-install peers-install lints site proxy promtool browser'
 builds='tab build old check js-tracer'
-timed='rust upgrade machines page tabs web3-own arm64 windows pauses instructions'
+timed='unit kills seeds rust upgrade machines page tabs web3-own arm64 windows pauses instructions'
 shared=('projects-on-one projects-on-three drop-in' clients-on-three clients-on-one clients-on-two-of-three clients-on-anvil npm
     clients-on-branch clients-on-three-in-one recipes wheel plugin hardhats like measured accuracy month alerts)
-second_tier='check lints tab tabs npm npm-install wheel old upgrade promtool alerts'
+# The step `rust` runs all Rust tests, including these selections, so a new test is always in a tier.
+rust_selections='unit kills seeds'
+first_tier="$rust_selections clients-on-three"
 weekly='js-tracer site accuracy hardhats clients-on-one clients-on-two-of-three clients-on-three-in-one arm64 windows pauses instructions'
 # These run once more after a failure. The client suites on clusters check safety properties throughout, and nextest retries by itself.
 retried='page tabs web3-own projects-on-one drop-in clients-on-one npm recipes wheel plugin hardhats like measured alerts'
@@ -38,13 +41,14 @@ needs() {
     local program='build clients-install'
     case $1 in
     rust | pauses) echo "$program proxy" ;;
+    kills) echo "$program" ;;
     upgrade) echo build old ;;
     machines) echo "$program pip proxy" ;;
     page) echo "$program browser proxy projects-install" ;;
     tabs) echo "tab $program browser" ;;
     clients-on-* | web3-own) echo "$program pip" ;;
     recipes) echo "$program pip recipes-install" ;;
-    month) echo build ;;
+    unit | seeds | month) echo build ;;
     alerts) echo build promtool ;;
     wheel) echo "$program" ;;
     plugin | hardhats | like) echo "$program projects-install peers-install" ;;
@@ -60,7 +64,7 @@ prerequisites() {
     check) echo rust clippy ;;
     npm | wheel) echo rust python ;;
     pip | lints) echo python ;;
-    tab | tabs | build | old | js-tracer | rust | upgrade | pauses | instructions | arm64 | windows) echo rust ;;
+    tab | tabs | build | old | js-tracer | unit | kills | seeds | rust | upgrade | pauses | instructions | arm64 | windows) echo rust ;;
     esac
 }
 
@@ -101,6 +105,9 @@ perform() {
     proxy) proxy_tools ;;
     promtool) tool promtool prometheus ;;
     browser) has_browser || ! may_install || install_packages chromium || may_skip ;;
+    unit) rust_tests unit ;;
+    kills) rust_tests kills replication::{crashes,majority,writes,membership}:: the_five_minutes_go_as_printed ;;
+    seeds) PRALINE_SIM_SEEDS=${PRALINE_SIM_SEEDS:-0-20} rust_tests seeds no_seed_violates ;;
     rust) rust_tests rust --skip upgraded ;;
     upgrade) PRALINE_OLD="${PRALINE_OLD:-$(cat "$log/old")}" rust_tests upgrade upgraded ;;
     # The tests that are left out bound a time, expect a particular leader, or run under job control, which takes a pause for Ctrl-Z.
@@ -167,14 +174,20 @@ rust_tests() {
     local name=$1 code=0 skipped cargo=(cargo) targets=(--locked --workspace)
     local -x PRALINE_SKIPS="$log/$name-skips"
     shift
-    [[ $name != pauses ]] || cargo=(node scripts/pauses.mjs cargo) targets+=(--test cluster)
+    case $name in
+    unit) targets+=(--exclude simulator --lib) ;;
+    kills) targets+=(--test cluster) ;;
+    seeds) targets+=(--test seeds) ;;
+    pauses) cargo=(node scripts/pauses.mjs cargo) targets+=(--test cluster) ;;
+    esac
     : >"$PRALINE_SKIPS"
     {
         if cargo nextest --version >/dev/null 2>&1; then
             "${cargo[@]}" nextest run "${targets[@]}" --hide-progress-bar --color never -- "$@" || code=1
             [[ $name != rust ]] || cargo test --locked --workspace --no-fail-fast --doc || code=1
         else
-            "${cargo[@]}" test "${targets[@]}" --no-fail-fast -- "$@" || code=1
+            # Most tests of clusters wait for elections and processes, so two cores can run four of them.
+            RUST_TEST_THREADS=${RUST_TEST_THREADS:-4} "${cargo[@]}" test "${targets[@]}" --no-fail-fast -- "$@" || code=1
         fi
         exit $code
     } 2>&1 | tee "$log/$name.cargo"
@@ -245,10 +258,14 @@ side_by_side() {
     cat "$log/second-lane"
 }
 
+second_tier=''
+for step in $known; do has "$first_tier $weekly clients-on-anvil" "$step" || second_tier+=" $step"; done
+
 named='' added='' only='' list=''
 for argument; do
     case $argument in
-    --all) added+=" $second_tier" ;;
+    --all) named+=" ${first_tier#"$rust_selections"} $second_tier" ;;
+    --rest) named+=" $second_tier" ;;
     --weekly) added+=" $weekly" ;;
     --anvil) added+=" clients-on-anvil" ;;
     --only) only=1 ;;
@@ -263,9 +280,7 @@ for argument; do
         ;;
     esac
 done
-if [[ -z $named ]]; then
-    for step in $known; do has "$second_tier $weekly clients-on-anvil" "$step" || named+=" $step"; done
-fi
+named=${named:-$first_tier}
 selected="$named$added"
 if [[ -z $only ]]; then
     for step in $named $added; do selected+=" $(needs "$step")"; done

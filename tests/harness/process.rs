@@ -83,6 +83,7 @@ impl Program {
         }
         let mut child = command
             .args(args)
+            .env_remove("RUST_MIN_STACK")
             .envs(environment.iter().copied())
             .current_dir(dir)
             .stdin(Stdio::null())

@@ -204,12 +204,7 @@ where
         Some(0) => cores,
         Some(threads) => threads.min(THREADS_MAX),
     };
-    let runtime = tokio::runtime::Builder::new_multi_thread()
-        .worker_threads(threads)
-        .enable_all()
-        .thread_name("praline")
-        .build()
-        .map_err(CliError::Runtime)?;
+    let runtime = crate::node::engine::common_runtime(threads).map_err(CliError::Runtime)?;
     let result = runtime.block_on(future);
     runtime.shutdown_background();
     Ok(result?)

@@ -50,13 +50,11 @@ struct Thread {
 impl Driver {
     pub(super) async fn start(config: Config) -> Result<(Self, Started), Error> {
         let threads = config.process.threads.filter(|count| *count > 0);
-        let mut runtime = tokio::runtime::Builder::new_multi_thread();
-        runtime.worker_threads(threads.unwrap_or(THREADS));
         let (stop, stopped) = oneshot::channel();
         let (ready, started) = oneshot::channel();
         let (end, ended) = oneshot::channel();
         let work = move || {
-            let runtime = runtime.enable_all().thread_name("praline").build();
+            let runtime = crate::node::engine::common_runtime(threads.unwrap_or(THREADS));
             let result = runtime.map_err(NodeError::Threads).and_then(|runtime| {
                 let result = runtime.block_on(run(config, ready, stopped));
                 runtime.shutdown_timeout(END_LIMIT);

@@ -13,6 +13,20 @@ use tokio::runtime::{Builder, Handle, Runtime, RuntimeFlavor};
 /// in slices of about a millisecond, so tokio's default of 61 would delay a heartbeat by more than its interval.
 const POLLS_BETWEEN_EVENTS: u32 = 4;
 
+/// The stack of a thread that reads requests. Unoptimized code keeps many copies of a blob there, which do not fit
+/// the default of 2 MiB. Only the pages that a thread touches take memory.
+const REQUEST_STACK_BYTES: usize = 8 << 20;
+
+/// Builds the runtime for everything but the consensus.
+pub(crate) fn common_runtime(threads: usize) -> io::Result<Runtime> {
+    Builder::new_multi_thread()
+        .worker_threads(threads)
+        .thread_stack_size(REQUEST_STACK_BYTES)
+        .enable_all()
+        .thread_name("praline")
+        .build()
+}
+
 /// The thread, which ends on drop.
 #[derive(Debug)]
 pub(super) struct EngineThread(Option<Runtime>);
@@ -26,6 +40,7 @@ impl EngineThread {
         }
         let runtime = Builder::new_multi_thread()
             .worker_threads(1)
+            .thread_stack_size(REQUEST_STACK_BYTES)
             .event_interval(POLLS_BETWEEN_EVENTS)
             .enable_all()
             .thread_name("consensus")

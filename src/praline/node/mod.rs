@@ -12,7 +12,7 @@ pub mod clock;
 pub(crate) mod dir;
 mod disk;
 mod dump;
-mod engine;
+pub(crate) mod engine;
 mod error;
 mod flusher;
 mod forking;

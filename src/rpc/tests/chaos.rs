@@ -348,6 +348,14 @@ async fn a_url_exists_on_its_node_until_it_is_deleted() {
         (&listed[0]["seed"], &listed[0]["faults"]["dialect"]),
         (&json!(3), &json!("infura"))
     );
+    // A list leaves out a member that missed its first pulse while it was starting, until it answers the next one.
+    let has_answered = async {
+        while servers.call(2, "chaos_list", json!([])).await == json!([]) {
+            tokio::time::sleep(std::time::Duration::from_millis(10)).await;
+        }
+    };
+    let limit = std::time::Duration::from_secs(30);
+    tokio::time::timeout(limit, has_answered).await.unwrap();
     assert_eq!(
         servers.call(2, "chaos_list", json!([])).await[0]["node"],
         "node1"

@@ -33,7 +33,12 @@ async fn a_first_start_has_no_warning_and_fits_one_screen() {
         let for_scripts = for_scripts.take_while(|line| !line.starts_with("Chain ID:"));
         // A slow start names its steps before the banner.
         let banner = stdout.lines().skip_while(|line| line.ends_with('…'));
-        let screen = banner.count() - for_scripts.count() - 3;
+        // Only a binary of the `dev` profile says that it is slow.
+        let (slow_build, banner): (Vec<_>, Vec<_>) =
+            banner.partition(|line| line.starts_with("This build is for trying"));
+        let is_dev = env!("PRALINE_BUILD_PROFILE") == "debug";
+        assert_eq!(slow_build.len(), usize::from(is_dev), "{stdout}");
+        let screen = banner.len() - for_scripts.count() - 3;
         assert!(screen <= 37 + usize::from(nodes), "{}", program.stdout());
         let url = format!("http://127.0.0.1:{port}");
         let status = run(dir.path(), ["status", "--url", &url]).await;
