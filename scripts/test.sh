@@ -135,7 +135,8 @@ perform() {
             PRALINE_COVERAGE_BUILDS=plain,optimizer,viaIR PRALINE_COVERAGE_ROUNDS=4 node tests/projects/alone.mjs coverage/accuracy.test.mjs
         ;;
     measured) node tests/projects/alone.mjs measured/test.mjs measured/builds.test.mjs ;;
-    plugin | like) node tests/projects/alone.mjs "$1/test.mjs" ;;
+    plugin) node tests/projects/alone.mjs plugin/test.mjs ;;
+    like) node tests/projects/alone.mjs like/test.mjs like/options.test.mjs like/habits.test.mjs ;;
     hardhats) node tests/projects/install.mjs plugin/versions && node tests/projects/alone.mjs plugin/versions/test.mjs ;;
     recipes) node --test tests/recipes/recipes.test.mjs ;;
     month) scripts/bench.sh --month --short ;;

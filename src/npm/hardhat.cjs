@@ -47,7 +47,9 @@ extendConfig((/** @type {any} */ config, /** @type {any} */ userConfig) => {
   );
 });
 extendEnvironment((/** @type {any} */ environment) => (hre = environment));
-for (const [name, description] of Object.entries(FLAGS)) task('test').addFlag(name, description);
+// An override without an action of its own would run that of the earlier override again.
+const withFlags = task('test').setAction((/** @type {any[]} */ ...[, , runSuper]) => runSuper());
+for (const [name, description] of Object.entries(FLAGS)) withFlags.addFlag(name, description);
 
 function chainFor(/** @type {any} */ network) {
   // dotenv may switch the plugin off after it has loaded. solidity-coverage listens to the steps of Hardhat's own EVM.

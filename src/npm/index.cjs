@@ -6,7 +6,7 @@ const { Chain } = require('./lib/chain.cjs');
 const { chaos } = require('./lib/chaos.cjs');
 const { Cluster } = require('./lib/cluster.cjs');
 const { OptionError } = require('./lib/options.cjs');
-const { Provider, ProviderRpcError } = require('./lib/provider.cjs');
+const { ProviderRpcError } = require('./lib/provider.cjs');
 const { Server, ServerStatus } = require('./lib/server.cjs');
 
 function server(options) {
@@ -15,12 +15,7 @@ function server(options) {
 
 function provider(options) {
   const chain = new Chain(options, { isPrivate: true });
-  const made = new Provider({
-    start: () => chain.start(),
-    stop: () => chain.stop(),
-    options: () => chain.options(),
-    initialAccounts: () => chain.accounts(),
-  });
+  const made = chain.makeProvider();
   // As in ganache, the node starts at once; if that fails, the first request rejects.
   chain.start().catch(() => {});
   return made;

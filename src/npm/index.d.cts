@@ -61,11 +61,14 @@ export interface ForkProvider {
   request(args: any): Promise<unknown>;
 }
 
+/** A provider from before EIP-1193. */
+export type LegacyForkProvider = { send(payload: any, callback: any): void } | { sendAsync(payload: any, callback: any): void };
+
 export interface ForkOptions {
   /** `http(s)://…` or `ws(s)://…`, with `@BLOCK` at the end for a certain block. */
   url?: string | URL;
   /** In place of `url`. */
-  provider?: ForkProvider;
+  provider?: ForkProvider | LegacyForkProvider;
   /** Default: `"latest"`. */
   blockNumber?: Quantity;
   /** The number of blocks before the latest one. Default: 0. */
@@ -145,7 +148,7 @@ export interface WalletOptions {
   /** Default: a new one each time; for clusters `test test … junk`. */
   mnemonic?: string;
   /** The seed of ganache's deterministic accounts. Not for clusters. */
-  seed?: string;
+  seed?: string | number;
   /** Whether ganache's fixed mnemonic is used, `myth like … collect`. */
   deterministic?: boolean;
   hdPath?: string | readonly string[];
@@ -165,9 +168,9 @@ export interface WalletOptions {
 
 export interface ServerListenOptions {
   /** Only `true`. */
-  ws?: true;
+  ws?: boolean;
   /** Only `"/"`. */
-  rpcEndpoint?: '/';
+  rpcEndpoint?: string;
   /** No effect. */
   wsBinary?: boolean | 'auto';
   /** No effect. */
@@ -222,17 +225,24 @@ export interface LegacyOptions {
   instamine?: 'eager' | 'strict';
   total_accounts?: number;
   accounts?: readonly AccountOption[];
-  seed?: string;
+  seed?: string | number;
   mnemonic?: string;
   unlocked_accounts?: ReadonlyArray<string | number>;
   secure?: boolean;
   account_keys_path?: string;
   default_balance_ether?: number;
   hd_path?: string;
+  hdPath?: string;
+  deterministic?: boolean;
+  locked?: boolean;
+  /** Has no effect. */
+  keepAliveTimeout?: number;
+  /** Has no effect. */
+  forkCacheSize?: number;
   port?: number;
   host?: string;
   fork_block_number?: Quantity;
-  ws?: true;
+  ws?: boolean;
 }
 
 export interface ProviderOptions extends LegacyOptions, ChainsOptions {
@@ -240,7 +250,7 @@ export interface ProviderOptions extends LegacyOptions, ChainsOptions {
   chain?: ChainOptions;
   contracts?: ContractsOptions;
   database?: DatabaseOptions;
-  fork?: ForkOptions | string | URL | ForkProvider;
+  fork?: ForkOptions | string | URL | ForkProvider | LegacyForkProvider;
   state?: StateOptions;
   /** Praline's own option: further arguments of `praline`, or for a cluster of `praline node`. */
   flags?: readonly string[];
@@ -287,7 +297,33 @@ export interface SubscriptionNotification {
   readonly params: { readonly subscription: string; readonly result: any };
 }
 
+/** The state of the EVM before an instruction. */
+export interface VmStepData {
+  /** The executing account as it was before the transaction's block. */
+  readonly account: { readonly nonce: bigint; readonly balance: bigint; readonly stateRoot: Buffer; readonly codeHash: Buffer };
+  readonly address: Buffer;
+  readonly codeAddress: Buffer;
+  readonly depth: bigint;
+  readonly gasLeft: bigint;
+  readonly gasRefund: bigint;
+  readonly memory: Buffer;
+  readonly memoryWordCount: bigint;
+  readonly opcode: { readonly name: string; readonly fee: number };
+  readonly pc: bigint;
+  readonly returnStack: bigint[];
+  readonly stack: bigint[];
+}
+
+/** All events of one transaction or call have the same `context`. */
+export interface VmEvent {
+  readonly context: object;
+}
+
 export interface ProviderEvents {
+  'ganache:vm:tx:before': [event: VmEvent];
+  'ganache:vm:tx:step': [event: VmEvent & { readonly data: VmStepData }];
+  'ganache:vm:tx:console.log': [event: VmEvent & { readonly logs: Array<string | bigint | boolean> }];
+  'ganache:vm:tx:after': [event: VmEvent];
   message: [message: SubscriptionMessage];
   data: [notification: SubscriptionNotification];
   connect: [info: { readonly chainId: string }];
@@ -425,7 +461,11 @@ export interface Provider extends EventEmitter {
   gasReport(options?: GasReportOptions): Promise<FunctionGas[]>;
   /** Closes the connection, and stops the node if this provider started it. */
   disconnect(): Promise<void>;
-  on<Name extends keyof ProviderEvents>(event: Name, listener: (...args: ProviderEvents[Name]) => void): this;
+  /** ganache 6's name for `disconnect`. */
+  close(): Promise<void>;
+  clearListeners(event?: keyof ProviderEvents): void;
+  /** Calling the result removes the listener, as in ganache. */
+  on<Name extends keyof ProviderEvents>(event: Name, listener: (...args: ProviderEvents[Name]) => void): this & (() => void);
   /** EIP-1193's other events, which never happen here. */
   on(event: 'accountsChanged' | 'chainChanged' | keyof ProviderEvents, listener: (value: any) => void): this;
   once<Name extends keyof ProviderEvents>(event: Name, listener: (...args: ProviderEvents[Name]) => void): this;

@@ -29,6 +29,7 @@ mod amsterdam;
 mod chains;
 mod fork;
 mod formats;
+mod habits;
 mod identity;
 mod keeper;
 mod make;

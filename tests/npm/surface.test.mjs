@@ -28,7 +28,8 @@ test('the exports, their methods and the options are the listed ones', () => {
 test('each option sets a key or flag of the program', () => {
   const [keys, flags] = [listed('key'), listed('flag praline')];
   // The keys of a table such as `networks` are the user's.
-  const missing = options.filter(([, { config, flag }]) => (config?.includes('.') && !keys.includes(config)) || (flag && !flags.includes(flag)));
+  const isMissing = (key) => key.includes('.') && !keys.includes(key.split('=')[0]);
+  const missing = options.filter(([, row]) => row.keys?.some(isMissing) || (row.argument && !flags.includes(row.argument)));
   assert.deepEqual(missing, []);
 });
 

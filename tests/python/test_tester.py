@@ -96,6 +96,22 @@ def test_an_estimate_runs_in_the_next_block(w3, tester, has_waiting):
             w3.eth.send_transaction(requires(code, value - 1))
 
 
+def test_a_transaction_may_be_signed_for_any_chain(w3, tester):
+    key = "0x" + "12" * 32
+    sender = tester.add_account(key)
+    w3.eth.send_transaction({"to": sender, "value": 10**18})
+    # This creation stores CHAINID in slot 0.
+    fields = {"data": "0x46600055", "gas": 100_000, "gasPrice": 10**9, "chainId": 1337}
+
+    def stored_chain_id(nonce):
+        sent = w3.eth.send_raw_transaction(w3.eth.account.sign_transaction({**fields, "nonce": nonce}, key)[0])
+        return Web3.to_int(w3.eth.get_storage_at(w3.eth.get_transaction_receipt(sent)["contractAddress"], 0))
+
+    assert stored_chain_id(0) == w3.eth.chain_id
+    tester.backend.chain.chain_id = 5
+    assert stored_chain_id(1) == 5
+
+
 def test_a_waiting_transaction_is_replaced_at_any_price(w3, tester):
     key = "0x" + "12" * 32
     sender = tester.add_account(key)

@@ -125,7 +125,8 @@ pub struct Head {
     /// Unix milliseconds at the leader when it proposed the block; 0 if unknown, as after a rollback or a load.
     pub built_at_ms: u64,
     /// The time to which `evm_increaseTime` has moved the clock since this block. Unlike the clock, it distinguishes an
-    /// increase from elapsed time, so a fixed interval and a dump can keep it.
+    /// increase from elapsed time, so a fixed interval and a dump can keep it. On a chain whose time can go back,
+    /// `evm_setTime` sets it too.
     pub increased_to: Option<u64>,
 }
 

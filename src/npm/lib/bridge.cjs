@@ -11,6 +11,26 @@ const { json } = require('node:stream/consumers');
 /** @typedef {{request(call: {method: string, params?: unknown}): Promise<unknown>}} Provider */
 
 /**
+ * Adapts a provider from before EIP-1193, which takes a payload and a callback.
+ * @param {any} provider
+ * @returns {Provider}
+ */
+function withRequest(provider) {
+  if (typeof provider.request === 'function') return provider;
+  let lastId = 0;
+  const name = typeof provider.send === 'function' && provider.send.length !== 1 ? 'send' : 'sendAsync';
+  return {
+    request: (call) =>
+      new Promise((resolve, reject) => {
+        provider[name]({ jsonrpc: '2.0', id: ++lastId, ...call }, (/** @type {unknown} */ error, /** @type {any} */ response) => {
+          if (error || response.error) reject(error || response.error);
+          else resolve(response.result);
+        });
+      }),
+  };
+}
+
+/**
  * @param {Provider} provider
  * @param {Call} call
  */
@@ -26,10 +46,11 @@ async function answer(provider, { id, method, params }) {
 /**
  * Starts the server, which does not keep the program running. Its path is a secret, because the provider may hold keys.
  *
- * @param {Provider} provider
+ * @param {Provider} given
  * @returns {Promise<{url: string, stop(): void}>}
  */
-async function bridge(provider) {
+async function bridge(given) {
+  const provider = withRequest(given);
   const path = `/${randomUUID()}`;
   const server = http.createServer(async (request, response) => {
     if (request.url !== path) return void response.writeHead(404).end();

@@ -5,10 +5,11 @@
 const { writeFileSync } = require('node:fs');
 const { join } = require('node:path');
 const { bridge } = require('./bridge.cjs');
-const { configText, makeKeys, recall, remember } = require('./config.cjs');
-const { defaultsBeside, flagValue, isGanache } = require('./defaults.cjs');
+const { configText, keepClock, makeKeys, recall, remember } = require('./config.cjs');
+const { defaultsBeside, flagValue, isGanache, isLikeGanache } = require('./defaults.cjs');
 const { NodeProcess, makeFolder, removeFolder } = require('./node-process.cjs');
-const { OptionError, readOptions } = require('./options.cjs');
+const { GANACHE_OPTIONS, OptionError, readOptions } = require('./options.cjs');
+const { Provider } = require('./provider.cjs');
 const { privatePath, splitSecrets } = require('./secrets.cjs');
 
 /** ganache's groups from `group.name` → value. */
@@ -23,7 +24,7 @@ function nested(flat) {
 
 /** Converts the output of `--config-out` to ganache's form. Given accounts have their given balances. */
 function initialAccounts(written, read) {
-  const given = new Map(read.accounts.map(({ secretKey, balance }) => [secretKey.toLowerCase(), balance]));
+  const given = new Map(read.accounts.map(({ secretKey, index, balance }) => [secretKey?.toLowerCase() ?? index, balance]));
   const flagged = flagValue(read.flags, ['--balance', '-e', '--wallet.defaultBalance']);
   const [whole, part = ''] = (flagged ?? read.config.accounts?.balance_ether ?? '10000').split('.');
   const common = BigInt(whole + part.padEnd(18, '0'));
@@ -32,7 +33,7 @@ function initialAccounts(written, read) {
       const secretKey = written.private_keys[index];
       const isNamed = (account) => account === String(index) || account.toLowerCase() === address.toLowerCase();
       const unlocked = !read.local.lock || (read.config.chain?.unlocked ?? []).some(isNamed);
-      return [address, { unlocked, secretKey, balance: given.get(secretKey.toLowerCase()) ?? common }];
+      return [address, { unlocked, secretKey, balance: given.get(secretKey.toLowerCase()) ?? given.get(index) ?? common }];
     }),
   );
 }
@@ -48,20 +49,24 @@ function writeAccountKeys(file, accounts) {
 }
 
 /** Serves `fork.provider` at a URL for the config, and returns the bridge. */
-async function forkProvider({ local, config }) {
+async function forkProvider({ local, config, flags }) {
   const made = await bridge(local.provider);
-  config.fork.url = made.url;
+  (config.fork ??= {}).url = made.url;
+  // ganache reports a provider's error at once.
+  if (isLikeGanache(flags)) config.fork.retries = 0;
   return made;
 }
 
-/** Applies the options that need the addresses of the dev accounts. */
-async function applyToAccounts(address, accounts, { coinbase }) {
+/** Applies the options that need a running node: those about the addresses of dev accounts, and the time of a fork. */
+async function applyAfterStart(address, accounts, { local: { coinbase, dbPath }, config, flags }) {
   const calls = Object.entries(accounts).flatMap(([account, { unlocked }]) => (unlocked ? [] : [['personal_lockAccount', account]]));
   if (Number.isInteger(coinbase)) {
     const account = Object.keys(accounts)[coinbase];
     if (!account) throw new OptionError('miner.coinbase', `there is no account ${coinbase}`);
     calls.push(['anvil_setCoinbase', account]);
   }
+  // Under `--like ganache`, the node mines a block at this time by itself. A stored fork keeps its clock.
+  if (config.fork?.url && config.chain?.clock && !dbPath && !isLikeGanache(flags)) calls.push(['evm_setTime', Number(config.chain.genesis_timestamp)]);
   for (const [method, ...params] of calls) {
     const body = JSON.stringify({ jsonrpc: '2.0', id: 1, method, params });
     const { error } = await (await fetch(`http://${address}`, { method: 'POST', body })).json();
@@ -93,6 +98,7 @@ class Chain {
   #spawn(port, host) {
     const { local, config, flags, accounts } = this.read;
     const memory = recall(local.dbPath);
+    keepClock(config, memory);
     this.keys = memory.keys ?? makeKeys(1);
     const hasSecretFlag = Object.keys(splitSecrets(flags).variables).some((name) => /ACCOUNT|MNEMONIC|SEED/.test(name));
     const hasPhrase = config.accounts?.mnemonic !== undefined || hasSecretFlag || accounts.length > 0;
@@ -116,16 +122,33 @@ class Chain {
     const { accountKeysPath, dbPath } = this.read.local;
     const written = this.process.startedSync();
     const accounts = initialAccounts(written, this.read);
-    remember(dbPath, { keys: this.keys, mnemonic: written.wallet?.mnemonic });
+    remember(dbPath, { keys: this.keys, mnemonic: written.wallet?.mnemonic, clock: this.read.config.chain?.clock });
     if (accountKeysPath !== undefined) writeAccountKeys(accountKeysPath, accounts);
-    await applyToAccounts(address, accounts, this.read.local);
+    await applyAfterStart(address, accounts, this.read);
     this.process.hold(this.keepsRunning);
     this.hasStarted = true;
+    this.mnemonic = written.wallet?.mnemonic;
     return address;
   }
 
   options() {
-    return nested(this.read.flat);
+    if (!isLikeGanache(this.read.flags)) return nested(this.read.flat);
+    const defaults = GANACHE_OPTIONS.filter((row) => row.default !== undefined).map((row) => [row.name, row.default]);
+    const options = nested([...structuredClone(defaults), ...this.read.flat]);
+    options.wallet.totalAccounts = Number(this.read.config.accounts?.count ?? options.wallet.totalAccounts) + this.read.accounts.length;
+    if (this.hasStarted) options.wallet.mnemonic ??= this.mnemonic;
+    return options;
+  }
+
+  /** Returns a provider that starts and stops this chain. */
+  makeProvider() {
+    return new Provider({
+      start: () => this.start(),
+      stop: () => this.stop(),
+      options: () => this.options(),
+      initialAccounts: () => this.accounts(),
+      isLikeGanache: isLikeGanache(this.read.flags),
+    });
   }
 
   accounts() {
@@ -143,4 +166,4 @@ class Chain {
   }
 }
 
-module.exports = { Chain, applyToAccounts, forkProvider, initialAccounts, nested, writeAccountKeys };
+module.exports = { Chain, applyAfterStart, forkProvider, initialAccounts, nested, writeAccountKeys };

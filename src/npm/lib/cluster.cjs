@@ -7,8 +7,8 @@ const { writeFileSync } = require('node:fs');
 const net = require('node:net');
 const { join } = require('node:path');
 const { setTimeout: sleep } = require('node:timers/promises');
-const { applyToAccounts, forkProvider, initialAccounts, nested, writeAccountKeys } = require('./chain.cjs');
-const { configText, makeKeys, recall, remember } = require('./config.cjs');
+const { applyAfterStart, forkProvider, initialAccounts, nested, writeAccountKeys } = require('./chain.cjs');
+const { configText, keepClock, makeKeys, recall, remember } = require('./config.cjs');
 const { NodeProcess, makeFolder, removeFolder } = require('./node-process.cjs');
 const { OptionError, readOptions } = require('./options.cjs');
 const { Provider } = require('./provider.cjs');
@@ -75,7 +75,8 @@ class Cluster extends EventEmitter {
     // All nodes must have the same genesis block, so its time is set here and not by each node.
     const { keys = makeKeys(count), genesisTimestamp = Math.floor(Date.now() / 1000) } = recall(dbPath);
     if (keys.length !== count) throw new OptionError('nodes', `the data in ${dbPath} is that of ${keys.length} nodes`);
-    remember(dbPath, { keys, genesisTimestamp });
+    keepClock(this.#read.config, recall(dbPath));
+    remember(dbPath, { keys, genesisTimestamp, clock: this.#read.config.chain?.clock });
     (this.#read.config.chain ??= {}).genesis_timestamp ??= genesisTimestamp;
     const members = Array.from({ length: count }, (_, index) => ({
       ...keys[index],
@@ -104,7 +105,7 @@ class Cluster extends EventEmitter {
     if (accountKeysPath !== undefined) writeAccountKeys(accountKeysPath, this.getInitialAccounts());
     // A response of each node proves that it has a leader and has caught up.
     await Promise.all(this.providers.map((provider) => provider.request({ method: 'eth_blockNumber' })));
-    await applyToAccounts(this.#nodes[0].address, this.getInitialAccounts(), this.#read.local);
+    await applyAfterStart(this.#nodes[0].address, this.getInitialAccounts(), this.#read);
     await this.#awaitChains();
   }
 

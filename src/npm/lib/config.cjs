@@ -36,6 +36,11 @@ function remember(folder, memory) {
   writeFileSync(memoryFile(String(folder)), `${JSON.stringify(memory, null, 2)}\n`, { mode: 0o600 });
 }
 
+/** Keeps the real clock for a folder in which `chain.time` did not start the clock, because a stored chain cannot change that. */
+function keepClock(config, memory) {
+  if (memory.keys && !memory.clock) delete config.chain?.clock;
+}
+
 /** Generates the key pairs of `count` nodes. */
 const makeKeys = (count) => Array.from({ length: count }, keyPair);
 
@@ -51,8 +56,9 @@ const section = (header, entries) =>
 function configText({ config, accounts }, members, { allowFaults = false } = {}) {
   const all = allowFaults ? { ...config, server: { ...config.server, allow_faults: true } } : config;
   const sections = Object.entries(all).map(([name, entries]) => section(`[${name}]`, entries));
-  for (const { secretKey, balance } of accounts) {
-    sections.push(section('[[account]]', { private_key: secretKey, balance_ether: weiToEther(balance) }));
+  for (const { secretKey, index, balance } of accounts) {
+    const identity = secretKey ? { private_key: secretKey } : { mnemonic_index: index };
+    sections.push(section('[[account]]', { ...identity, balance_ether: weiToEther(balance) }));
   }
   members.forEach(({ rpc, peer, publicKey, secretKey }, index) => {
     sections.push(section('[[member]]', { name: `node${index + 1}`, peer, rpc, public_key: publicKey, secret_key: secretKey }));
@@ -60,4 +66,4 @@ function configText({ config, accounts }, members, { allowFaults = false } = {})
   return sections.join('\n');
 }
 
-module.exports = { configText, makeKeys, recall, remember };
+module.exports = { configText, keepClock, makeKeys, recall, remember };

@@ -28,13 +28,27 @@ function flagValue(flags, names) {
 const isGanache = (flags) => (flagValue(flags, ['--like']) ?? 'ganache') === 'ganache';
 
 /**
- * Returns the default options beside these flags.
+ * Returns whether the flags ask for all of ganache's habits.
  * @param {string[]} flags
+ */
+const isLikeGanache = (flags) => flagValue(flags, ['--like']) === 'ganache';
+
+/** The options and the flags with which a chain continues an earlier one. */
+const WITH_HISTORY = /^(database\.dbPath|fork\.(url|provider)|state\.(file|load)|chain\.genesis|-f$|--(fork|rpc-url|state|load-state|init|genesis|import))/;
+const hasHistory = (/** @type {string[]} */ words) => words.some((word) => WITH_HISTORY.test(word));
+
+/**
+ * Returns the default options beside these flags and options.
+ * @param {string[]} flags
+ * @param {Map<string, unknown>} options
  * @returns {Record<string, string | number>}
  */
-function defaultsBeside(flags) {
+function defaultsBeside(flags, options) {
   const left = GANACHE_DEFAULTS.filter((entry) => isGanache(flags) && flagValue(flags, entry.flags) === undefined);
-  return Object.fromEntries(left.map(({ option, value }) => [option, value]));
+  const defaults = Object.fromEntries(left.map(({ option, value }) => [option, value]));
+  // The command adds these two by itself, but not beside a config file.
+  const isNew = isLikeGanache(flags) && !hasHistory([...flags, ...options.keys()]);
+  return isNew ? { ...defaults, 'chain.networkId': Date.now(), 'miner.difficulty': 1 } : defaults;
 }
 
-module.exports = { defaultsBeside, flagValue, isGanache };
+module.exports = { defaultsBeside, flagValue, hasHistory, isGanache, isLikeGanache };

@@ -8,7 +8,9 @@
 
 const WebSocket = require('ws');
 const { Emitter } = require('./emitter.cjs');
+const { EventOrder } = require('./event-order.cjs');
 const { OptionError } = require('./options.cjs');
+const { VmEvents } = require('./vm/events.cjs');
 
 /** EIP-1193: disconnected from all chains. */
 const DISCONNECTED = 4900;
@@ -25,6 +27,14 @@ class ProviderRpcError extends Error {
 /** Emits an error only if there is a listener, because Node throws otherwise. */
 function emitError(emitter, error) {
   if (emitter.listenerCount('error') > 0) emitter.emit('error', error);
+}
+
+/** A replacer for `JSON.stringify`, for the types that ganache accepts as parameters. */
+function toParameter(key, converted) {
+  const value = this[key];
+  if (typeof value === 'bigint') return value < 0n ? String(value) : `0x${value.toString(16)}`;
+  if (value instanceof Uint8Array) return `0x${Buffer.from(value).toString('hex')}`;
+  return value instanceof Date ? value.getTime() : converted;
 }
 
 class Connection {
@@ -64,9 +74,11 @@ class Connection {
   exchange(method, params) {
     return new Promise((resolve, reject) => {
       const id = ++this.lastId;
+      // A request that cannot be serialized must not stay pending, because that would keep Node running.
+      const text = JSON.stringify({ jsonrpc: '2.0', id, method, params }, toParameter);
       this.pending.set(id, { resolve, reject });
       this.socket._socket?.ref();
-      this.socket.send(JSON.stringify({ jsonrpc: '2.0', id, method, params }), (error) => error && this.fail(error.message));
+      this.socket.send(text, (error) => error && this.fail(error.message));
     });
   }
 
@@ -84,12 +96,17 @@ class Provider extends Emitter {
    * @param stop called by `disconnect`
    * @param options the result of `getOptions`
    * @param initialAccounts the result of `getInitialAccounts`
+   * @param delaysEvents whether an event follows the response to its write, as in ganache
+   * @param isLikeGanache whether errors also have ganache's name
    */
-  constructor({ start, stop, options, initialAccounts }) {
+  constructor({ start, stop, options, initialAccounts, delaysEvents = true, isLikeGanache = false }) {
     super();
     Object.assign(this, { _start: start, _stop: stop, _options: options, _initialAccounts: initialAccounts });
     this._connection = undefined;
     this._isClosed = false;
+    this._order = delaysEvents ? new EventOrder() : undefined;
+    this._isLikeGanache = isLikeGanache;
+    this._vmEvents = new VmEvents(this, (method, ...params) => this._perform(method, params));
     // Programs wait for `connect` before their first request, which reports a failed start.
     this.on('newListener', (name) => name === 'connect' && !this._isClosed && this._connect().catch(() => {}));
   }
@@ -102,7 +119,10 @@ class Provider extends Emitter {
   }
 
   _connect() {
-    if (this._isClosed) throw new ProviderRpcError({ code: DISCONNECTED, message: 'the provider is disconnected' });
+    if (this._isClosed) {
+      const message = this._isLikeGanache ? 'Cannot process request, Ganache is disconnected.' : 'the provider is disconnected';
+      throw this._error({ code: DISCONNECTED, message });
+    }
     this._connection ??= this._open().catch((error) => {
       this._connection = undefined;
       throw error;
@@ -121,10 +141,11 @@ class Provider extends Emitter {
         );
       });
     });
-    const connection = new Connection(socket, (message) => this._notify(message));
+    const connection = new Connection(socket, (message) => this._receive(message));
     socket.on('error', (error) => emitError(this, error));
     socket.on('close', (code, reason) => {
       this._connection = undefined;
+      this._vmEvents.forgetSubscriptions();
       const why = reason.toString() || `code ${code}`;
       connection.fail(why);
       this.emit(
@@ -138,6 +159,17 @@ class Provider extends Emitter {
     return connection;
   }
 
+  _error(fields) {
+    const error = new ProviderRpcError(fields);
+    return this._isLikeGanache ? Object.assign(error, { name: 'Error' }) : error;
+  }
+
+  _receive(message) {
+    if (this._vmEvents.takes(message.params)) return;
+    if (this._order) this._order.schedule(() => this._notify(message));
+    else this._notify(message);
+  }
+
   _notify(message) {
     this.emit('data', message);
     if (message.method === 'eth_subscription') this.emit('message', { type: 'eth_subscription', data: message.params });
@@ -147,9 +179,16 @@ class Provider extends Emitter {
     if (args === null || typeof args !== 'object' || typeof args.method !== 'string') {
       throw new ProviderRpcError({ code: -32602, message: '`request` takes {method, params}' });
     }
+    const params = args.params ?? [];
+    const result = this._vmEvents.around(args.method, params, () => this._perform(args.method, params));
+    this._order?.noteRequest(args.method, result);
+    return result;
+  }
+
+  async _perform(method, params) {
     const connection = await this._connect();
-    const response = await connection.exchange(args.method, args.params ?? []);
-    if (response.error) throw new ProviderRpcError(response.error);
+    const response = await connection.exchange(method, params);
+    if (response.error) throw this._error(response.error);
     return response.result;
   }
 
@@ -282,6 +321,11 @@ class Provider extends Emitter {
     this._isClosed = true;
     await this._closeSocket();
     await this._stop();
+  }
+
+  /** ganache 6's name for `disconnect`. */
+  close(callback) {
+    return callback ? void this.disconnect().then(() => callback(null), callback) : this.disconnect();
   }
 
   async _closeSocket() {

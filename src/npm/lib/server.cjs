@@ -5,8 +5,8 @@
 
 const net = require('node:net');
 const { Chain } = require('./chain.cjs');
+const { isLikeGanache } = require('./defaults.cjs');
 const { Emitter } = require('./emitter.cjs');
-const { Provider } = require('./provider.cjs');
 const { relay } = require('./relay.cjs');
 
 /** ganache's values of `server.status`. */
@@ -22,9 +22,9 @@ const ServerStatus = Object.freeze({
 });
 
 function parsePort(port) {
-  const number = typeof port === 'string' ? Number(port) : port;
+  const number = typeof port === 'string' && port.trim() !== '' ? Number(port) : port;
   if (Number.isInteger(number) && number >= 0 && number < 65_536) return number;
-  throw new Error(`praline: port ${JSON.stringify(port)} is not a number from 0 to 65535`);
+  throw new Error(`Port should be >= 0 and < 65536. Received ${port}.`);
 }
 
 class Server extends Emitter {
@@ -37,12 +37,7 @@ class Server extends Emitter {
     super();
     this.#chain = new Chain(options);
     this.status = ServerStatus.ready;
-    this.provider = new Provider({
-      start: () => this.#chain.start(),
-      stop: () => this.#chain.stop(),
-      options: () => this.#chain.options(),
-      initialAccounts: () => this.#chain.accounts(),
-    });
+    this.provider = this.#chain.makeProvider();
   }
 
   /** `listen(port[, host][, callback])`: starts to listen; returns a promise without a callback. */
@@ -58,9 +53,10 @@ class Server extends Emitter {
   }
 
   async #open(port, host = '127.0.0.1') {
-    if (this.status !== ServerStatus.ready)
-      throw new Error('praline: this server listens already, or is closed; make another one');
     const number = parsePort(port);
+    if (this.status & ServerStatus.openingOrOpen) throw new Error(`Server is already open, or is opening, on port: ${number}.`);
+    if (this.status === ServerStatus.closing) throw new Error('Cannot start server while it is closing.');
+    if (this.status === ServerStatus.closed) throw new Error('praline: this server is closed; make another one');
     this.status = ServerStatus.opening;
     this.#chain.keepsRunning = true;
     try {
@@ -76,15 +72,17 @@ class Server extends Emitter {
     } catch (error) {
       this.status = ServerStatus.closed;
       await this.#chain.stop();
+      if (error.code === 'EADDRINUSE') error.message = `listen EADDRINUSE: address already in use ${host}:${number}.`;
       throw error;
     }
     this.status = ServerStatus.open;
     this.emit('open');
   }
 
-  /** Returns the address while the server listens, otherwise `undefined`. */
+  /** Returns the address while the server listens, otherwise `undefined`, or ganache's `null` under `--like ganache`. */
   address() {
-    return this.status === ServerStatus.open ? this.#address : undefined;
+    if (this.status === ServerStatus.open) return this.#address;
+    return isLikeGanache(this.#chain.read.flags) ? null : undefined;
   }
 
   /** Makes a branch: a copy of the chain with a provider of its own. */

@@ -33,7 +33,11 @@ export class StorageTable {
   }
 
   /** @type {(slot: bigint) => Promise<bigint>} */
-  read = async (slot) => BigInt(await call('eth_getStorageAt', this.writes.address, `0x${digitsOf(slot)}`, this.writes.block));
+  read = async (slot) => {
+    const value = await call('eth_getStorageAt', this.writes.address, `0x${digitsOf(slot)}`, this.writes.block);
+    // Under `--like ganache`, an empty slot has no digits.
+    return value === '0x' ? 0n : BigInt(value);
+  };
 
   /** @type {(label: string, children: Children) => unknown} */
   view(label, children) {

@@ -1,7 +1,9 @@
 //! Accepts or refuses flags of anvil and ganache that have no meaning here. Accepted ones give a warning. The help does
 //! not show them.
 
+use super::ganache::options::{Kind, OPTIONS};
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
+use std::sync::LazyLock;
 
 /// The effect of a flag.
 #[derive(Clone, Copy)]
@@ -21,9 +23,9 @@ enum Action {
 enum Values {
     None,
     One,
-    Optional,
 }
 
+#[derive(Clone, Copy)]
 struct CompatFlag {
     name: &'static str,
     aliases: &'static [&'static str],
@@ -42,22 +44,10 @@ const fn flag(name: &'static str, values: Values, verdict: Action) -> CompatFlag
     }
 }
 
-const LOCK: Action = Action::Warn(
-    "dev accounts are unlocked at the start; personal_lockAccount locks one, on all nodes",
-);
 const OTHER_NETWORK: &str = "praline has the rules of Ethereum, and with `--network` those of the OP Stack and Arbitrum; leave the flag out";
 
-const TABLE: &[CompatFlag] = &[
-    flag(
-        "fork.network",
-        Values::One,
-        Action::Refuse("no provider is built in; give its URL with `--fork-url`"),
-    ),
-    flag(
-        "fork.deleteCache",
-        Values::Optional,
-        Action::Warn("cached values stay valid, because they belong to a block's hash"),
-    ),
+/// The flags that are not in the table of ganache's options.
+const WITHOUT_OPTION: &[CompatFlag] = &[
     flag("celo", Values::None, Action::Refuse(OTHER_NETWORK)),
     flag(
         "flavor",
@@ -88,19 +78,6 @@ const TABLE: &[CompatFlag] = &[
         Action::Warn("output is text, or JSON with `--json`"),
     ),
     flag(
-        "async-request-processing",
-        Values::One,
-        Action::Unless(
-            "true",
-            "requests run concurrently; writes take effect in one order, each before its response",
-        ),
-    ),
-    flag(
-        "ws-binary",
-        Values::One,
-        Action::Unless("auto", "WebSocket messages are text"),
-    ),
-    flag(
         "no-fork-node-info",
         Values::None,
         Action::Warn("a fork takes its chain spec from the upstream blocks"),
@@ -117,14 +94,25 @@ const TABLE: &[CompatFlag] = &[
         Values::None,
         Action::Warn("a fork fetches each value when it is needed, and no block access lists"),
     ),
-    flag("lock", Values::None, LOCK),
-    flag("passphrase", Values::One, LOCK),
-    flag(
-        "chunk-size",
-        Values::One,
-        Action::Warn("responses are sent whole"),
-    ),
 ];
+
+/// All flags that are ignored or refused.
+static TABLE: LazyLock<Vec<CompatFlag>> = LazyLock::new(|| {
+    let of_ganache = OPTIONS.iter().filter_map(|option| {
+        let values = if option.kind == Kind::Switch {
+            Values::None
+        } else {
+            Values::One
+        };
+        let verdict = match (option.refused, option.unless) {
+            (Some(reason), _) => Action::Refuse(reason),
+            (None, Some(value)) => Action::Unless(value, option.ignored?),
+            (None, None) => Action::Warn(option.ignored?),
+        };
+        Some(flag(option.flag?, values, verdict))
+    });
+    WITHOUT_OPTION.iter().copied().chain(of_ganache).collect()
+});
 
 /// Returns the names of each flag, its effect in Markdown, and the reason.
 #[cfg(test)]
@@ -193,10 +181,6 @@ impl Args for CompatFlags {
             command.arg(match flag.values {
                 Values::None => arg.action(ArgAction::SetTrue),
                 Values::One => arg.action(ArgAction::Append).allow_hyphen_values(true),
-                Values::Optional => arg
-                    .action(ArgAction::Append)
-                    .num_args(0..=1)
-                    .default_missing_value("true"),
             })
         })
     }
@@ -219,7 +203,7 @@ impl FromArgMatches for CompatFlags {
             .enumerate()
             .filter_map(|(index, flag)| match flag.values {
                 Values::None => matches.get_flag(flag.name).then_some((index, None)),
-                Values::One | Values::Optional => matches
+                Values::One => matches
                     .get_one::<String>(flag.name)
                     .map(|value| (index, Some(value.clone()))),
             })

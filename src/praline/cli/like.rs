@@ -1,7 +1,7 @@
 //! Derives `--like` from the program's name (`argv[0]`), and prints the imitated node's version.
 
 use super::{CliError, flags::random_phrase};
-use crate::config::Settings;
+use crate::{config::Settings, node::clock};
 use praline_rpc::{Like, Persona};
 use std::{env, ffi::OsString, path::Path};
 
@@ -12,6 +12,10 @@ fn personas() -> impl Iterator<Item = &'static Persona> {
 /// Returns the words of the command line, with `--like` for a program that is called `anvil` or `ganache`.
 pub(super) fn arguments() -> Vec<OsString> {
     let mut words: Vec<_> = env::args_os().collect();
+    // ganache names the kind of chain in an optional command.
+    if words.get(1).is_some_and(|word| word == "ethereum") {
+        words.remove(1);
+    }
     let name = words
         .first()
         .and_then(|program| Path::new(program).file_stem()?.to_str());
@@ -56,6 +60,37 @@ pub(super) fn draw_accounts(settings: &mut Settings) -> Result<(), CliError> {
     }
     Ok(())
 }
+
+/// Gives a chain that ends with its process ganache's difficulty, and the time as its network id. Truffle takes an equal
+/// id to mean that its earlier deployments still exist. A stored chain keeps the values with which it began.
+pub(super) fn add_ephemeral_defaults(settings: &mut Settings) {
+    let name = settings.get("server.like").and_then(|value| value.as_str());
+    let is_ganache =
+        personas().any(|persona| Some(persona.name) == name && persona.starts_like_ganache);
+    if !is_ganache || WITH_HISTORY.iter().any(|key| settings.get(key).is_some()) {
+        return;
+    }
+    for (key, value) in [
+        ("chain.network_id", clock::now_ms()),
+        ("chain.difficulty", 1),
+    ] {
+        if settings.get(key).is_none() {
+            settings.set_text(key, &value.to_string(), "--like");
+        }
+    }
+}
+
+/// The keys with which a chain continues an earlier one.
+const WITH_HISTORY: [&str; 8] = [
+    "chain.genesis_file",
+    "storage.data_dir",
+    "files.state",
+    "files.load_state",
+    "files.import_chain",
+    "files.fork_facts",
+    "fork.url",
+    "fork.url_file",
+];
 
 fn flag_in(words: &[OsString]) -> Option<String> {
     let mut words = words.iter().filter_map(|word| word.to_str());

@@ -39,6 +39,7 @@ impl Cluster {
         let mut settings = settings.clone();
         if stands_in {
             like::draw_accounts(&mut settings)?;
+            like::add_ephemeral_defaults(&mut settings);
         }
         let settings = &settings;
         let asked = flags.nodes.map(usize::from).or(stands_in.then_some(1));

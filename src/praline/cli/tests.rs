@@ -1,5 +1,6 @@
 #![allow(clippy::unwrap_used)]
 
+mod ganache_options;
 mod habits;
 mod reference;
 mod settings;
@@ -458,8 +459,6 @@ fn flags_without_effect_are_accepted_with_one_warning() {
         &["--chain.asyncRequestProcessing", "false"],
         &["--server.wsBinary", "true"],
         &["--server.chunkSize", "1"],
-        &["--wallet.lock"],
-        &["-n"],
         &["--cache-path", "x"],
         &["--md"],
     ] {

@@ -4,14 +4,14 @@ use super::{
     Ether, Wallet,
     document::Key,
     error::{ConfigError, Problem},
-    file::{AccountSection, AccountsSection},
+    file::{AccountSection, AccountsSection, ChainSection},
     settings::Provenance,
-    values::{AccountAddress, number},
+    values::{AccountAddress, Coinbase, number},
 };
 use alloy::primitives::{Address, B256, hex};
 use praline_chain::{
     accounts::{DEFAULT_MNEMONIC, DEFAULT_PATH, DevAccount},
-    spec::GenesisAccount,
+    spec::{ChainSpec, GenesisAccount},
 };
 use std::collections::BTreeMap;
 
@@ -50,6 +50,27 @@ pub(super) fn resolve(
 }
 
 impl Accounts {
+    /// Returns the configured beneficiary of blocks, which may be one of these accounts.
+    pub(super) fn coinbase(
+        &self,
+        section: &ChainSection,
+        origins: &Provenance<'_>,
+    ) -> Result<Option<Address>, ConfigError> {
+        let address = section.coinbase.map(|coinbase| match coinbase {
+            Coinbase::Address(address) => Ok(address),
+            Coinbase::DevAccount(index) => {
+                let address = self
+                    .signers
+                    .get(usize::from(index))
+                    .map(|account| account.address);
+                address.ok_or_else(|| Problem::Type(format!("there is no dev account {index}")))
+            }
+        });
+        address
+            .transpose()
+            .map_err(|problem| origins.invalid(Key::of("chain", "coinbase"), problem))
+    }
+
     fn add_phrase(
         &mut self,
         section: &AccountsSection,
@@ -108,13 +129,33 @@ impl Accounts {
         Ok(())
     }
 
+    /// Returns the account of the mnemonic with this index.
+    fn derive(&self, index: u16) -> Result<DevAccount, Problem> {
+        let (phrase, path) = match &self.wallet {
+            Some(wallet) => (&*wallet.mnemonic, &*wallet.derivation_path),
+            None => (DEFAULT_MNEMONIC, DEFAULT_PATH),
+        };
+        let mut accounts = DevAccount::from_any_phrase(phrase, path, usize::from(index) + 1)?;
+        accounts.pop().ok_or(Problem::AccountIdentity)
+    }
+
     fn add_named(&mut self, section: &AccountSection) -> Result<(), (&'static str, Problem)> {
-        let (name, address, account) = match (&section.private_key, &section.address) {
-            (Some(key), None) => {
+        let (name, address, account) = match (
+            &section.private_key,
+            &section.address,
+            section.mnemonic_index,
+        ) {
+            (None, None, Some(index)) => {
+                let account = self
+                    .derive(index)
+                    .map_err(|problem| ("mnemonic_index", problem))?;
+                ("mnemonic_index", account.address, Some(account))
+            }
+            (Some(key), None, None) => {
                 let account = parse_account(key).map_err(|problem| ("private_key", problem))?;
                 ("private_key", account.address, Some(account))
             }
-            (None, Some(address)) => {
+            (None, Some(address), None) => {
                 let address = address
                     .parse::<AccountAddress>()
                     .map_err(|problem| ("address", problem))?
@@ -145,4 +186,19 @@ fn parse_account(text: &str) -> Result<DevAccount, Problem> {
     hex::decode_to_slice(digits, key.as_mut_slice())
         .map_err(|_| Problem::Hex(digits.to_owned()))?;
     Ok(DevAccount::from_key(key)?)
+}
+
+/// Returns the indexes of the dev accounts to lock: all but those that `chain.unlocked` names by index or by address.
+pub(super) fn locked(section: &ChainSection, spec: &ChainSpec) -> Vec<usize> {
+    let is_named = |index: usize| {
+        section
+            .unlocked
+            .iter()
+            .flatten()
+            .any(|text| text.parse() == Ok(index))
+            || spec.dev.unlocked.contains(&spec.accounts[index].address)
+    };
+    (0..spec.accounts.len())
+        .filter(|index| section.lock_accounts && !is_named(*index))
+        .collect()
 }

@@ -147,6 +147,9 @@ fn resolve_with(
         };
         base.alloc.entry(address).or_insert(account);
     }
+    base.coinbase = accounts
+        .coinbase(section, origins)?
+        .unwrap_or(base.coinbase);
     let mining = &file.mining;
     let interval_ms = number(mining.interval_ms).unwrap_or(0);
     let spec = ChainSpec {
@@ -190,7 +193,6 @@ fn genesis(section: &ChainSection, base: GenesisSpec, genesis_time: GenesisTime)
         },
         gas_limit: number(section.gas_limit).unwrap_or(base.gas_limit),
         base_fee: number(section.base_fee).unwrap_or(base.base_fee),
-        coinbase: section.coinbase.map_or(base.coinbase, |address| address.0),
         extra_data: extra_data(section).unwrap_or(base.extra_data),
         difficulty: match number(section.difficulty) {
             Some(difficulty) if !base.difficulty.is_zero() => U256::from(difficulty),

@@ -8,8 +8,8 @@ use super::{
     fork::ForkSection,
     process::{DisplayConfig, FilesConfig, ProcessConfig},
     values::{
-        AccountAddress, ExtraData, Gas, GasLimit, GenesisTimestamp, Increment, Number, SizeLimit,
-        list, parsed,
+        Coinbase, ExtraData, Gas, GasLimit, GenesisTimestamp, Increment, Number, SizeLimit, list,
+        parsed,
     },
 };
 use praline_chain::{
@@ -71,6 +71,7 @@ pub(super) struct ClusterSection {
 
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
+#[allow(clippy::struct_excessive_bools)] // independent keys of the file
 pub(super) struct ChainSection {
     /// The limit is `Number.MAX_SAFE_INTEGER`, because JavaScript clients round greater numbers.
     pub(super) chain_id: Option<Number<1, { (1 << 53) - 1 }>>,
@@ -87,7 +88,7 @@ pub(super) struct ChainSection {
     /// At least one block must be able to follow. The last one has the number 2^64 - 2.
     pub(super) genesis_number: Option<Number<0, { u64::MAX - 2 }>>,
     #[serde(deserialize_with = "parsed")]
-    pub(super) coinbase: Option<AccountAddress>,
+    pub(super) coinbase: Option<Coinbase>,
     #[serde(deserialize_with = "parsed")]
     pub(super) extra_data: Option<ExtraData>,
     pub(super) auto_impersonate: bool,
@@ -102,6 +103,8 @@ pub(super) struct ChainSection {
     pub(super) default_transaction_gas: Option<Gas>,
     pub(super) suggested_tip: Option<Number>,
     pub(super) pool_balance_checks: Option<bool>,
+    pub(super) any_chain_id: bool,
+    pub(super) lock_accounts: bool,
     #[serde(deserialize_with = "list")]
     pub(super) unlocked: Option<Vec<String>>,
     pub(super) clock: Option<Clock>,
@@ -138,6 +141,7 @@ pub(super) struct AccountsSection {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct AccountSection {
+    pub(super) mnemonic_index: Option<u16>,
     pub(super) private_key: Option<String>,
     pub(super) address: Option<String>,
     pub(super) balance_ether: Ether,

@@ -20,6 +20,8 @@ pub(crate) struct Config {
     pub(crate) local: LocalOptions,
     /// The named chains, and the networks that they may fork.
     pub(crate) chains: ChainsConfig,
+    /// The indexes of the dev accounts that `--lock` locks on a new chain.
+    pub(crate) locked_accounts: Vec<usize>,
     /// The keys that the file and the flags set, without any default.
     #[debug(skip)]
     pub(super) written: Arc<toml::Table>,
@@ -81,10 +83,11 @@ impl Config {
             .is_some_and(|keys| keys.get(key).is_some())
     }
 
-    /// Returns the chain spec for a replica, whose released constructor takes the rule for shared seconds from there.
+    /// Returns the chain spec for a replica, whose released constructor takes the habits and the rule for shared seconds from there.
     pub(crate) fn replica_rules(&self) -> Arc<ChainSpec> {
         let mut rules = self.rules();
-        Arc::make_mut(&mut rules).local_mut().shares_seconds = self.local.shares_seconds;
+        let local = Arc::make_mut(&mut rules).local_mut();
+        (local.shares_seconds, local.habits) = (self.local.shares_seconds, self.local.habits);
         rules
     }
 
@@ -115,6 +118,7 @@ impl From<ClusterConfig> for Config {
             local: mem::take(cluster.chain.local_mut()),
             cluster: Arc::new(cluster),
             chains: ChainsConfig::default(),
+            locked_accounts: Vec::new(),
             written: Arc::default(),
         }
     }

@@ -2,7 +2,7 @@
 
 use super::{
     BUILTIN_CONFIG, ClusterConfig, Config, ConfigError, MemberConfig, Problem, Settings,
-    StorageConfig, Timing, chain, chains,
+    StorageConfig, Timing, accounts, chain, chains,
     document::{Document, Key},
     file::{ClusterSection, File, MeasureSection, MemberSection, StorageSection},
     members,
@@ -12,7 +12,7 @@ use super::{
 use alloy::primitives::B256;
 use praline_chain::{
     pruning::{HistoryOptions, KeepHistory, Window},
-    spec::{LocalOptions, Measures},
+    spec::{LocalOptions, Measures, habits::Habits},
 };
 use praline_consensus::is_initial_member;
 use praline_rpc::parse_host;
@@ -47,12 +47,21 @@ pub(super) fn resolve(
     let founders = founders(file.cluster.founders.as_deref(), &members, &origins)?;
     let resolved = chain::resolve(&file, &origins)?;
     let chains = chains::resolve(&file, &resolved.spec, &origins)?;
+    let locked_accounts = accounts::locked(&file.chain, &resolved.spec);
     let mut local = LocalOptions::default();
     local.shares_seconds = Some(file.mining.share_timestamps);
     local.genesis_source = resolved.genesis_source;
     local.history = history(&file.storage);
+    local.habits = habits(&file, &origins)?;
     local.measures = measures(file.measure, &origins)?;
     let server = file.server;
+    if server
+        .like
+        .is_some_and(|like| like.persona().starts_like_ganache)
+    {
+        // The block on top of a fork gets this time, so the fork must not report it as ignored.
+        (file.chain.clock, file.chain.genesis_timestamp) = (None, None);
+    }
     if server.vm_errors_on_rpc_response && server.throw_on_transaction_failures {
         let key = Key::of("server", "throw_on_transaction_failures");
         return Err(origins.invalid(key, Problem::TwoFailureStyles));
@@ -83,8 +92,27 @@ pub(super) fn resolve(
         cluster,
         local,
         chains,
+        locked_accounts,
         written: Arc::default(),
     })
+}
+
+/// Returns the habits of `--like`, with those that have keys of their own.
+fn habits(file: &File, origins: &Provenance<'_>) -> Result<Habits, ConfigError> {
+    if file.chain.any_chain_id && !file.storage.ephemeral {
+        let reason =
+            "it needs `--ephemeral`, because a node without it could not execute the stored blocks";
+        return Err(origins.invalid(
+            Key::of("chain", "any_chain_id"),
+            Problem::Type(reason.to_owned()),
+        ));
+    }
+    let mut habits = file
+        .server
+        .like
+        .map_or(Habits::NONE, |like| like.persona().habits);
+    habits.accepts_any_chain_id = file.chain.any_chain_id;
+    Ok(habits)
 }
 
 /// Returns the members of the built-in config, for a file without members.

@@ -192,6 +192,27 @@ pub(super) fn list<'de, D: Deserializer<'de>>(
     }))
 }
 
+/// The beneficiary of blocks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Coinbase {
+    Address(Address),
+    /// The index of a dev account, as in ganache.
+    DevAccount(u16),
+}
+
+impl FromStr for Coinbase {
+    type Err = Problem;
+
+    fn from_str(text: &str) -> Result<Self, Problem> {
+        match text.parse() {
+            Ok(index) => Ok(Self::DevAccount(index)),
+            Err(_) => text
+                .parse()
+                .map(|AccountAddress(address)| Self::Address(address)),
+        }
+    }
+}
+
 /// The address of an account. With mixed case, EIP-55's checksum must match.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct AccountAddress(pub(super) Address);

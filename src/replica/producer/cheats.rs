@@ -10,6 +10,14 @@ use praline_chain::{
 
 impl Producer {
     pub(super) async fn cheat(&mut self, submission: Submission, cheat: Cheat) {
+        if matches!(
+            cheat,
+            Cheat::SetTime { .. }
+                | Cheat::IncreaseTime { .. }
+                | Cheat::SetNextBlockTimestamp { .. }
+        ) {
+            self.adopt_block_rules(&[]).await;
+        }
         let Some(submission) = self.ready_for(submission, &cheat).await else {
             return;
         };
@@ -28,6 +36,13 @@ impl Producer {
                 return;
             }
         };
+        if matches!(
+            cheat,
+            Cheat::SetIntervalMining { .. } | Cheat::SetMixedMining { .. }
+        ) {
+            // The new interval counts from now, and not from the last block.
+            self.next_interval_ms = None;
+        }
         let answer = Answer {
             request: submission.request,
             outcome,

@@ -110,6 +110,7 @@ pub(super) fn start(
         in_flight: FuturesUnordered::new(),
         next_interval_ms: None,
         next_probe_ms: 0,
+        lacked_protocol: 0,
         pace,
         interval_turn: None,
         refusals: submissions.refusals(),
@@ -154,6 +155,8 @@ struct Producer {
     next_interval_ms: Option<u64>,
     /// The time from which members are asked for their versions again, on the monotonic clock.
     next_probe_ms: u64,
+    /// The protocol that a member lacked at the last probe.
+    lacked_protocol: u32,
     /// `None` for a branch, which has no followers.
     pace: Option<Arc<Pace>>,
     /// The turn for which the overdue block of a named chain waits.

@@ -28,21 +28,34 @@ impl Producer {
             return;
         };
         let wanted = chain.wanted_block_rules(imported);
-        if wanted != chain.appendix().block_rules && self.all_know_block_rules().await {
-            let (body, extension) = (Body::Admit(Vec::new()), Extension::SetBlockRules(wanted));
-            self.propose_envelope(Vec::new(), body, Some(extension), Vec::new(), Vec::new())
-                .await;
+        let rules =
+            (wanted != chain.appendix().block_rules).then_some(Extension::SetBlockRules(wanted));
+        for extension in [rules, chain.unlogged_habits()].into_iter().flatten() {
+            if self.all_know(extension.clone()).await {
+                let body = Body::Admit(Vec::new());
+                self.propose_envelope(Vec::new(), body, Some(extension), Vec::new(), Vec::new())
+                    .await;
+            }
         }
     }
 
     /// Returns whether all members understand [`BlockRules`], and with them ranges of blocks in one second.
     pub(super) async fn all_know_block_rules(&mut self) -> bool {
-        if self.environment.monotonic_ms() < self.next_probe_ms {
+        self.all_know(Extension::SetBlockRules(BlockRules::default()))
+            .await
+    }
+
+    /// Returns whether all members understand an extension. After a "no", the members are not asked again for a while.
+    async fn all_know(&mut self, extension: Extension) -> bool {
+        let command = Command::Extension(extension);
+        let protocol = command.requirement().protocol();
+        if protocol >= self.lacked_protocol && self.environment.monotonic_ms() < self.next_probe_ms
+        {
             return false;
         }
-        let command = Command::Extension(Extension::SetBlockRules(BlockRules::default()));
         let all_know = versions::outdated(&*self.log, &command).await.is_empty();
         if !all_know {
+            self.lacked_protocol = protocol;
             self.next_probe_ms = self.environment.monotonic_ms() + PROBE_PAUSE_MS;
         }
         all_know

@@ -13,7 +13,7 @@ use praline_chain::{
     state::StateRead,
     transaction::{
         SignedTransaction,
-        fill::{Defaults, fill},
+        fill::{Defaults, fill_with},
     },
 };
 use praline_types::task::block_in_place_if;
@@ -381,7 +381,7 @@ pub(super) fn admit(
         forks,
         chain_id: settings.chain_id,
         block_gas_limit: settings.block_gas_limit,
-        min_gas_price: settings.min_gas_price,
+        min_gas_price: chain.min_pool_price(),
     };
     validate::stateless(&transaction, &rules)?;
     let account = chain.state().account(transaction.sender)?;
@@ -389,10 +389,11 @@ pub(super) fn admit(
     if chain.spec().dev.pool_balance_checks {
         validate::funds(&transaction, account.as_ref())?;
     }
-    let is_impersonated = permission == Some(Permission::Impersonation)
+    let may_have_code = chain.habits().senders_may_have_code
+        || permission == Some(Permission::Impersonation)
         || settings.is_impersonated(&transaction.sender)
         || transaction.is_deposit();
-    if !is_impersonated && validate::sender_has_code(chain.state(), account.as_ref())? {
+    if !may_have_code && validate::sender_has_code(chain.state(), account.as_ref())? {
         return Err(Rejection::SenderNotEoa(transaction.sender));
     }
     if settings.automine {
@@ -426,7 +427,7 @@ pub(super) fn sign(
         blob_base_fee: chain.next_blob_base_fee().unwrap_or_default(),
         fork,
     };
-    let transaction = fill(request.clone(), &defaults)?;
+    let transaction = fill_with(request.clone(), &defaults, chain.habits())?;
     match chain.signing_key(sender, permission, now_ms) {
         Some(account) => account
             .sign_transaction(transaction)

@@ -136,7 +136,7 @@ pub(crate) fn prepare(
                 forks: chain.next_rules(chain.next_timestamp(now_ms)),
                 chain_id: chain.settings().chain_id,
                 block_gas_limit: chain.settings().block_gas_limit,
-                min_gas_price: chain.settings().min_gas_price,
+                min_gas_price: chain.min_pool_price(),
             };
             validate::stateless(&transaction, &rules)?;
             // The first blob proof of a process loads the trusted setup.

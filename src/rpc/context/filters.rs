@@ -327,7 +327,7 @@ impl Drop for Filters {
     }
 }
 
-fn not_found() -> RpcError {
+pub(crate) fn not_found() -> RpcError {
     RpcError::server("filter not found")
 }
 

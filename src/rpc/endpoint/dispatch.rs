@@ -6,7 +6,7 @@ use crate::context::work::aside;
 use crate::{
     context::{call::Call, caller::Caller},
     methods::{
-        self,
+        self, habits,
         table::{Concurrency, Method},
     },
     protocol::{
@@ -124,7 +124,10 @@ impl Endpoint {
             if !caller.is_quiet {
                 context.request_log().called(&name);
             }
-            return self.refusal(RpcError::method_not_found(&name));
+            return match habits::constant(context.node.persona(), &name) {
+                Some(result) => ResponsePayload::from(Ok(result.into_bytes())),
+                None => self.refusal(RpcError::method_not_found(&name)),
+            };
         };
         if !caller.is_quiet {
             context.request_log().called(name);

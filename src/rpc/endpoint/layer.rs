@@ -2,7 +2,7 @@
 
 use crate::{
     context::call::{Call, RpcResult},
-    methods::{forked, table::Method},
+    methods::{habits, table::Method},
     protocol::error::RpcError,
 };
 use futures::{
@@ -104,7 +104,7 @@ impl<'a> Next<'a> {
     pub(crate) fn run(self, call: Call) -> impl Future<Output = RpcResult> + Send + 'a {
         match self.layers.split_first() {
             Some((layer, layers)) => layer.call(call, Self { layers, ..self }).left_future(),
-            None => forked::run(self.method, call, self.params).right_future(),
+            None => habits::run(self.method, call, self.params).right_future(),
         }
     }
 }

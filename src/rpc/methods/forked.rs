@@ -31,13 +31,13 @@ use crate::{
     },
 };
 use alloy::{eips::BlockNumberOrTag, primitives::B256};
-use network::{fork_of, hex, is_before, is_up_to, pass, text, values};
+use network::{fork_of, hex, is_before, is_up_to, text, values};
 use praline_replica::upstream::UpstreamError;
 use praline_types::parsed_json_bytes;
 use serde_json::{Value, json, value::RawValue};
 use std::{collections::HashMap, sync::Arc};
 
-pub(crate) use network::with_facts;
+pub(crate) use network::{pass, with_facts};
 
 /// The maximum parsed size of a call that is used as a prefetch hint, in bytes.
 const PARSED_BYTES_MAX: usize = 1 << 20;

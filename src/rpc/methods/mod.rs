@@ -8,6 +8,7 @@ mod debug;
 mod dev;
 pub(crate) mod eth;
 pub(crate) mod forked;
+pub(crate) mod habits;
 pub(crate) mod table;
 mod wallet;
 

@@ -274,7 +274,6 @@ impl Method {
 
 /// Describes a parameter, for the manual's table and the tests of invalid input.
 #[derive(Clone, Copy, Debug)]
-#[cfg_attr(not(test), allow(dead_code))]
 pub(crate) struct Parameter {
     /// Returns the name of the Rust type.
     pub(crate) type_name: fn() -> &'static str,

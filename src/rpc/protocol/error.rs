@@ -105,6 +105,8 @@ enum Cause {
     AsGanache(Bytes),
     /// Another provider's error, at a chaos URL.
     Imitated(imitated::Imitation),
+    /// The error already has the code and the text of the imitated node.
+    Worded,
 }
 
 /// The data of an outage error.
@@ -176,6 +178,11 @@ impl RpcError {
     fn reworded(self, code: i32, message: impl Into<String>) -> Self {
         let object = ErrorObjectOwned::owned(code, message, self.object.data());
         Self { object, ..self }
+    }
+
+    /// Returns an error in the words of the imitated node, which no profile changes again.
+    pub(crate) fn worded(code: i32, message: impl Into<String>) -> Self {
+        Self::new(code, message).because(Cause::Worded)
     }
 
     /// Returns the error with a note behind its text.

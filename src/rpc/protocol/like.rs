@@ -1,6 +1,9 @@
 //! Defines what `--like` changes: one entry for each dev node that Praline can emulate.
 
-use praline_chain::evm::{call::Precision, trace::StructLogForm};
+use praline_chain::{
+    evm::{call::Precision, trace::StructLogForm},
+    spec::habits::{CallBaseFee, Habits},
+};
 use serde::Deserialize;
 
 /// The dev node that Praline emulates.
@@ -70,6 +73,19 @@ pub struct Persona {
     pub(crate) extends_receipts: bool,
     /// Whether `anvil_loadState` keeps the slots that a dump lacks, and the snapshots.
     pub(crate) merges_dumps: bool,
+    /// Whether a search for logs may reach beyond the head, and finds the logs that exist.
+    pub(crate) shortens_log_ranges: bool,
+    /// Whether the percentiles of `eth_feeHistory` are of a block's gas limit instead of its used gas.
+    pub(crate) ranks_tips_by_gas_limit: bool,
+    /// Whether a call gets all the gas that it names, if its client may also fill any block.
+    pub(crate) grants_call_gas: bool,
+    /// Whether a start does what ganache's does: it locks the accounts on request, mines a block on top of a fork, and
+    /// gives an ephemeral chain a network id of its own.
+    #[doc(hidden)]
+    pub starts_like_ganache: bool,
+    /// The habits that the chain itself has to know.
+    #[doc(hidden)]
+    pub habits: Habits,
 }
 
 /// What automine does with transactions that are not mined at once.
@@ -133,6 +149,11 @@ pub(crate) const OWN: Persona = Persona {
     goes_by_fee_cap: false,
     extends_receipts: false,
     merges_dumps: false,
+    shortens_log_ranges: false,
+    ranks_tips_by_gas_limit: false,
+    grants_call_gas: false,
+    starts_like_ganache: false,
+    habits: Habits::NONE,
 };
 
 const ANVIL: Persona = Persona {
@@ -166,6 +187,17 @@ const ANVIL: Persona = Persona {
     goes_by_fee_cap: true,
     extends_receipts: true,
     merges_dumps: true,
+    shortens_log_ranges: false,
+    ranks_tips_by_gas_limit: false,
+    grants_call_gas: true,
+    starts_like_ganache: false,
+    habits: {
+        let mut habits = Habits::NONE;
+        habits.logged.time_goes_back = true;
+        habits.senders_may_have_code = true;
+        habits.creates_without_data = true;
+        habits
+    },
 };
 
 const GANACHE: Persona = Persona {
@@ -206,6 +238,23 @@ const GANACHE: Persona = Persona {
     goes_by_fee_cap: false,
     extends_receipts: false,
     merges_dumps: false,
+    shortens_log_ranges: true,
+    ranks_tips_by_gas_limit: false,
+    grants_call_gas: true,
+    starts_like_ganache: true,
+    habits: {
+        let mut habits = Habits::NONE;
+        habits.logged.time_goes_back = true;
+        habits.logged.keeps_difficulty = true;
+        habits.logged.pays_no_reward = true;
+        habits.names_past_times = true;
+        habits.increase_adds_to_step = true;
+        habits.mines_singly = true;
+        habits.senders_may_have_code = true;
+        habits.creates_without_data = true;
+        habits.call_base_fee = CallBaseFee::Visible;
+        habits
+    },
 };
 
 const HARDHAT: Persona = Persona {
@@ -248,6 +297,18 @@ const HARDHAT: Persona = Persona {
     goes_by_fee_cap: false,
     extends_receipts: false,
     merges_dumps: false,
+    shortens_log_ranges: true,
+    ranks_tips_by_gas_limit: true,
+    grants_call_gas: true,
+    starts_like_ganache: false,
+    habits: {
+        let mut habits = Habits::NONE;
+        habits.logged.has_hardhats_randomness = true;
+        habits.senders_may_have_code = true;
+        habits.pools_underpriced = true;
+        habits.call_base_fee = CallBaseFee::Zero;
+        habits
+    },
 };
 
 impl Like {

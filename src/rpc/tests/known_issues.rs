@@ -207,7 +207,7 @@ async fn blocks_of_the_same_second_follow_each_other_and_time_does_not_drift() {
     assert!((named + 1..named + 60).contains(&next), "{named} {next}");
 }
 
-/// Negative and huge increases: the clock may go back, blocks do not, and an increase beyond the clock's range is
+/// Negative and huge increases: the clock goes back only to the newest block, and an increase beyond the clock's range is
 /// refused.
 #[tokio::test(flavor = "multi_thread")]
 async fn negative_and_huge_increases_of_time() {
@@ -215,9 +215,9 @@ async fn negative_and_huge_increases_of_time() {
     servers.call(1, "evm_mine", json!([])).await;
     let first = timestamp(&servers, "latest").await;
     let offset = servers.call(2, "evm_increaseTime", json!([-3600])).await;
-    assert_eq!(offset, -3600);
+    assert!((-60..=0).contains(&offset.as_i64().unwrap()), "{offset}");
     servers.call(3, "evm_mine", json!([])).await;
-    assert_eq!(timestamp(&servers, "latest").await, first + 1);
+    assert!((first + 1..first + 60).contains(&timestamp(&servers, "latest").await));
     for huge in [json!(u64::MAX), json!("-9000000000000000000")] {
         let (code, message) = servers.error(1, "evm_increaseTime", json!([huge])).await;
         assert_eq!(code, -32602, "{message}");

@@ -86,7 +86,11 @@ async fn like_hardhat_refuses_what_would_wait_and_says_once_that_it_runs_ahead()
     let time = head(&mut node.nodes[0]).await["timestamp"].clone();
     let send = |key: &str| json!([{"from": DEV[0], "to": DEV[1], key: "0x5"}]);
     for (method, params, wanted) in [
-        ("evm_mine", json!([time]), "is equal to the previous"),
+        (
+            "evm_setNextBlockTimestamp",
+            json!([time]),
+            "is equal to the previous",
+        ),
         (
             "eth_sendTransaction",
             send("gasPrice"),

@@ -2,7 +2,7 @@
 //! habits with the real nodes.
 
 use crate::harness::{
-    Running,
+    Running, alone_with, eventually,
     network::{DEV, word},
     quantity, run,
 };
@@ -134,4 +134,106 @@ async fn like_anvil_an_interval_of_zero_keeps_the_fixed_step() {
         .ask("eth_getBlockByNumber", json!(["latest", false]))
         .await;
     assert_eq!(block["timestamp"], "0x1200");
+}
+
+#[tokio::test]
+async fn without_like_the_clock_warns_and_runs_on_when_it_is_set_back() {
+    let dir = tempfile::tempdir().unwrap();
+    let (program, node) = alone_with(&[], dir.path(), &["--share-timestamps"]).await;
+    for (cheat, value) in [
+        ("evm_setTime", 1_544_572_800),
+        ("evm_increaseTime", -86_400),
+    ] {
+        let before = quantity(&node.head().await["timestamp"]);
+        node.ask(cheat, json!([value])).await;
+        let has_moved = async || {
+            node.ask("evm_mine", json!([])).await;
+            quantity(&node.head().await["timestamp"]) > before
+        };
+        assert!(eventually(has_moved).await, "{cheat}");
+    }
+    program.signal("TERM");
+    let ended = { program }.ended().await;
+    assert_eq!(
+        (ended.stdout + &ended.stderr)
+            .matches("the clock cannot go back")
+            .count(),
+        2
+    );
+}
+
+#[tokio::test]
+async fn like_hardhat_a_reset_gives_a_new_genesis_block_that_survives_a_kill() {
+    let dir = tempfile::tempdir().unwrap();
+    let (program, node) = alone_with(&[], dir.path(), &["--like=hardhat"]).await;
+    let first = quantity(&node.head().await["timestamp"]);
+    let is_renewed = async || {
+        node.ask("evm_mine", json!([])).await;
+        node.ask("hardhat_reset", json!([])).await;
+        quantity(&node.head().await["timestamp"]) > first
+    };
+    assert!(eventually(is_renewed).await);
+    let genesis = node.head().await;
+    assert_eq!(genesis["number"], "0x0");
+    program.kill().await;
+    let (_program, node) = alone_with(&[], dir.path(), &["--like=hardhat"]).await;
+    node.ask(
+        "eth_sendTransaction",
+        json!([{"from": DEV[0], "to": OTHER}]),
+    )
+    .await;
+    assert_eq!(node.head().await["parentHash"], genesis["hash"]);
+}
+
+#[tokio::test]
+async fn like_hardhat_an_old_hardfork_has_its_fields_prices_and_errors() {
+    let dir = tempfile::tempdir().unwrap();
+    let (_program, node) = alone_with(
+        &[],
+        dir.path(),
+        &["--like=hardhat", "--hardfork=istanbul", "--gas-price=20"],
+    )
+    .await;
+    assert_eq!(
+        quantity(&node.ask("eth_gasPrice", json!([])).await),
+        8_000_000_000
+    );
+    let with = |name: &str, value: Value| json!([{"from": DEV[0], "to": OTHER, "gas": "0x5208", name: value}]);
+    #[rustfmt::skip]
+    let refusals = [
+        ("eth_sendTransaction", with("gasPrice", json!("0xa")), "gas price is 10, which is below the minimum of 20"),
+        ("eth_sendTransaction", with("chainId", json!("0x1")), "Invalid chainId 1 provided, expected 31337"),
+        ("eth_sendTransaction", with("maxFeePerGas", json!("0xff")), "EIP-1559 style fee params"),
+        ("eth_sendTransaction", with("accessList", json!([])), "Access list received"),
+        ("eth_call", with("maxFeePerGas", json!("0xff")), "EIP-1559 style fee params"),
+        ("eth_call", with("accessList", json!([])), "Access list received"),
+        ("hardhat_setBalance", json!(["0x12", "0x1"]), "supplied to : ADDRESS"),
+        ("hardhat_setNonce", json!([OTHER, "many"]), "supplied to : QUANTITY"),
+        ("evm_mine", json!(["soon"]), "Timestamp must be a non-negative number"),
+    ];
+    for (method, params, words) in refusals {
+        let error = node.call(method, params).await.unwrap_err().to_string();
+        assert!(error.contains(words), "{error}");
+    }
+    node.ask("evm_setAutomine", json!([false])).await;
+    let hash = node
+        .ask("eth_sendTransaction", with("gasPrice", json!("0xa")))
+        .await;
+    node.ask("evm_mine", json!([])).await;
+    assert_eq!(node.head().await["transactions"], json!([]));
+    node.ask("hardhat_setMinGasPrice", json!(["0xa"])).await;
+    node.ask("evm_mine", json!([])).await;
+    let receipt = node.ask("eth_getTransactionReceipt", json!([hash])).await;
+    assert_eq!(
+        (&receipt["status"], receipt.get("type")),
+        (&json!("0x1"), None)
+    );
+    // This creation returns the gas that it has left.
+    let left = node
+        .ask(
+            "eth_call",
+            json!([{"data": "0x5a60005260206000f3", "gas": "0x3b9aca00"}]),
+        )
+        .await;
+    assert!(quantity(&left) > 999_000_000);
 }

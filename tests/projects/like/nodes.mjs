@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { foundry, praline, root, start } from '../../clients/lib/serve.mjs';
 
-const MNEMONIC = `${'test '.repeat(11)}junk`;
+export const MNEMONIC = `${'test '.repeat(11)}junk`;
 /** @typedef {{url: string, stop(): Promise<unknown>, settle?(): Promise<void>}} Server */
 
 /** @returns {Promise<Server>} */
-async function program(command, args) {
+export async function program(command, args) {
   const node = start(command, ['--port', '0', ...args]);
   await node.until(/Listening on \S+\n/g);
   return { url: `http://${/Listening on (\S+)/.exec(node.output)[1]}`, stop: () => (node.child.kill('SIGKILL'), node.ended) };
@@ -72,3 +72,10 @@ export async function send({ url }, ...calls) {
   const response = await fetch(url, { method: 'POST', headers: { 'content-type': 'application/json' }, body, signal: AbortSignal.timeout(60_000) });
   return (await response.json()).sort((a, b) => a.id - b.id);
 }
+
+/** Returns an EIP-1193 `request` for a server. */
+export const requesterOf = (server) => async ({ method, params }) => {
+  const [{ result, error }] = await send(server, [method, ...params]);
+  if (error) throw Object.assign(new Error(error.message), error);
+  return result;
+};

@@ -12,6 +12,7 @@ export function testInternals(current, major, { hasWrappers = major === 2 } = {}
   function assertWrapped(output) {
     const seen = [...output.matchAll(/(\w+) wrapper sees/g)].map(([, name]) => name);
     assert.deepEqual(seen, hasWrappers ? ['later', 'earlier', 'later', 'earlier'] : []);
+    if (major === 2) assert.equal(output.match(/the earlier override runs/g).length, 1);
   }
 
   test('a suite runs on Praline among other plugins, with console.log and a report', async () => {

@@ -15,6 +15,7 @@ function addPlugin(name) {
   });
   extendEnvironment(({ network }) => void network.provider.init?.());
   task('test').setAction(async (_, { network }, runSuper) => {
+    console.log(`the ${name} override runs`);
     await network.provider.send('evm_mine');
     return runSuper();
   });

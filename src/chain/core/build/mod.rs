@@ -3,6 +3,7 @@
 //! The leader builds a block from the pool, and a follower builds the same block from its transactions. Both run this
 //! code, so their blocks differ only if their chains do.
 
+mod habits;
 mod payload;
 pub(crate) mod pool_transactions;
 mod rules;
@@ -139,10 +140,10 @@ impl Chain {
     ) -> Result<BuiltBlock, ExecutionError> {
         let header = self.next_header(timestamp);
         let ready = self.ready_in(pool, &header)?;
-        self.build_from(ready, header, limit)
+        self.build_from(ready, header, usize::MAX, limit)
     }
 
-    /// Does the same if the block can take a transaction, and returns `None` otherwise.
+    /// Builds the block that automine would mine from `pool`, or returns `None` if it could take no transaction.
     pub fn build_block_if_ready(
         &self,
         pool: &Pool,
@@ -157,29 +158,36 @@ impl Chain {
         if ready.is_empty() {
             return Ok(None);
         }
-        self.build_from(ready, header, limit).map(Some)
+        let room = if self.habits().mines_singly {
+            1
+        } else {
+            usize::MAX
+        };
+        self.build_from(ready, header, room, limit).map(Some)
     }
 
     /// Returns the transactions of `pool` that a block with this header can take.
     fn ready_in(&self, pool: &Pool, header: &Header) -> Result<ReadyTransactions, StateError> {
-        pool.ready_now(
-            |sender| self.nonce(sender),
-            header.base_fee_per_gas.unwrap_or_default(),
-            self.spec.order,
-        )
+        let mut least_price = header.base_fee_per_gas.unwrap_or_default();
+        if self.habits().pools_underpriced {
+            least_price =
+                least_price.max(self.settings.min_gas_price.try_into().unwrap_or(u64::MAX));
+        }
+        pool.ready_now(|sender| self.nonce(sender), least_price, self.spec.order)
     }
 
     fn build_from(
         &self,
         ready: ReadyTransactions,
         header: Header,
+        room: usize,
         limit: Option<TimeLimit<'_>>,
     ) -> Result<BuiltBlock, ExecutionError> {
         let room = self
             .spec
             .limits
             .transactions_per_block
-            .unwrap_or(usize::MAX);
+            .map_or(room, |most| most.min(room));
         let blobs = self.next_rules(header.timestamp).blobs;
         let blob_gas_room = blobs.map_or(0, |params| params.max_blob_gas_per_block());
         let blob_base_fee = blobs.zip(header.excess_blob_gas);
@@ -243,6 +251,9 @@ impl Chain {
             limit,
         };
         let executed = execute_block(&input, &mut overlay, source)?;
+        if !validation.is_import() {
+            self.withhold_reward(&header, &mut overlay)?;
+        }
         let (state, diff) = overlay.finish();
         seal(&mut header, &executed, &state, transactions_root);
         let console_callers = executed.console_callers;
@@ -285,7 +296,7 @@ impl Chain {
         } else {
             (difficulty(&rules, parent, timestamp), B256::ZERO)
         };
-        Header {
+        let mut header = Header {
             parent_hash: self.head.hash,
             ommers_hash: EMPTY_OMMER_ROOT_HASH,
             beneficiary: settings.coinbase,
@@ -312,7 +323,9 @@ impl Chain {
             slot_number: from(Hardfork::Amsterdam)
                 .then(|| next_slot(&self.spec, parent, timestamp)),
             ..Header::default()
-        }
+        };
+        self.imitate_header(&mut header);
+        header
     }
 
     /// Returns the next block's base fee (EIP-1559), or the one that a cheat has set; zero before London.
@@ -342,7 +355,7 @@ impl Chain {
             Some(tx_type) => tx_type < 2,
             None => fork < Hardfork::London,
         };
-        let price = self.spec.dev.default_gas_price;
+        let price = self.chosen_gas_price();
         let price = price.filter(|_| is_open && is_old)?;
         Some(
             price

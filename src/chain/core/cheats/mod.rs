@@ -21,7 +21,6 @@ use crate::{
 use alloy::primitives::{Address, KECCAK256_EMPTY};
 use rewind::LaterCheats;
 use snapshot::{NextBlock, Snapshot};
-use time::offset;
 
 impl Chain {
     /// Checks that the cheat can be applied to this chain. The leader calls this before it proposes the cheat.
@@ -300,13 +299,7 @@ impl Chain {
         let settings = &mut self.settings;
         match cheat {
             Cheat::IncreaseTime { seconds } => return self.increase_time(*seconds),
-            Cheat::SetTime { timestamp, now_ms } => {
-                let before = settings.time_offset_seconds;
-                let after = offset(*timestamp, *now_ms);
-                settings.time_offset_seconds = after;
-                self.limit_increase(*timestamp);
-                return Outcome::Seconds(after.saturating_sub(before));
-            }
+            Cheat::SetTime { timestamp, now_ms } => return self.set_time(*timestamp, *now_ms),
             Cheat::SetNextBlockTimestamp { timestamp } => {
                 settings.next_block_timestamp = Some(*timestamp);
             }

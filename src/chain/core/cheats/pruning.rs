@@ -75,7 +75,9 @@ impl Chain {
             Some(Window::Blocks(count)) => head.number.saturating_sub(count.saturating_sub(1)),
             Some(Window::Seconds(seconds)) => {
                 let time = head.timestamp.saturating_sub(seconds);
-                let (mut low, mut high) = (lowest, head.number);
+                // The blocks from before the time was set back stay until a later block is old enough.
+                let first = lowest.max(self.appendix.times_ascend_from.unwrap_or(0));
+                let (mut low, mut high) = (first, head.number);
                 while low < high {
                     let middle = low + (high - low) / 2;
                     let block = block_from(middle, history)?;
@@ -85,7 +87,7 @@ impl Chain {
                         high = middle;
                     }
                 }
-                low
+                if low == first { lowest } else { low }
             }
         };
         Ok(start.max(lowest))

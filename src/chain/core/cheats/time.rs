@@ -5,8 +5,10 @@
 //! second block within one second gets the next second, unless the user has asked for the parent's time or
 //! [`Chain::shares_seconds`]. A named timestamp also moves the clock.
 //!
-//! The clock can move anywhere, also back (a negative `evm_increaseTime`). Until it has caught up, each block has the
-//! earliest time that it may have. Blocks that get the next second run ahead of the clock, which does not follow
+//! A cheat moves the clock back as far as the newest block, from where it runs on. Only with the habit
+//! `time_goes_back` does it go further, so that the next block is older than its parent.
+//!
+//! Blocks that get the next second run ahead of the clock, which does not follow
 //! them, so nothing drifts. An increase counts from the newest block if that is ahead of the clock. Only the leader has
 //! the real time, so it writes the sum into the log entry ([`Chain::resolve_cheat`]). Until a block has used an
 //! increase, the head records it: a fixed interval and a restart from a dump do not take it back.
@@ -86,18 +88,65 @@ impl Chain {
     /// Returns the time from which an interval counts: the newest block's if it is ahead of the clock. If blocks have a
     /// fixed interval, only increases move it.
     fn time(&self, now_ms: u64) -> Option<u64> {
-        let newest = self.head.header.timestamp;
         if self.settings.block_timestamp_interval.is_some() {
             Some(self.increased_time())
         } else {
-            Some(self.clock(now_ms)?.max(newest))
+            Some(self.clock(now_ms)?.max(self.earliest_time()))
         }
     }
 
     /// Returns the newest block's time with the increases since.
     fn increased_time(&self) -> u64 {
         let newest = self.head.header.timestamp;
-        self.head.increased_to.unwrap_or_default().max(newest)
+        self.head
+            .increased_to
+            .unwrap_or(newest)
+            .max(self.earliest_time())
+    }
+
+    /// Returns the newest block's time, or the earlier time to which a client has set the chain back since.
+    fn earliest_time(&self) -> u64 {
+        let newest = self.head.header.timestamp;
+        let set_to = self
+            .head
+            .increased_to
+            .filter(|_| self.appendix.habits.time_goes_back);
+        set_to.map_or(newest, |time| time.min(newest))
+    }
+
+    /// Returns whether the next block may have a time before its parent's. It never leaves a hardfork that way.
+    fn may_go_back_to(&self, timestamp: u64) -> bool {
+        self.appendix.habits.time_goes_back
+            && self.next_rules(timestamp) == self.next_rules(self.head.header.timestamp)
+    }
+
+    /// Applies an `evm_setTime` of the log, and returns the change of the clock's offset.
+    pub(super) fn set_time(&mut self, timestamp: u64, now_ms: u64) -> Outcome {
+        let after = offset(timestamp, now_ms);
+        let before = std::mem::replace(&mut self.settings.time_offset_seconds, after);
+        if self.appendix.habits.time_goes_back {
+            self.settings.next_block_timestamp = None;
+            Arc::make_mut(&mut self.head).increased_to = Some(timestamp);
+        } else {
+            self.limit_increase(timestamp);
+        }
+        Outcome::Seconds(after.saturating_sub(before))
+    }
+
+    /// Returns the time to which the clock moves when a client asks for `timestamp`. A clock behind the newest block
+    /// would hold the time of all blocks until it has caught up.
+    fn reachable_time(&self, timestamp: u64, now_ms: u64) -> u64 {
+        let newest = self.head.header.timestamp;
+        let earliest = self.clock(now_ms).map_or(newest, |clock| clock.min(newest));
+        if timestamp >= earliest || self.may_go_back_to(timestamp) {
+            return timestamp;
+        }
+        tracing::warn!(
+            "the clock cannot go back to {timestamp}, because block {} has the timestamp {newest}; time continues from that block. \
+             Revert to a snapshot, or start with `--like anvil` or `--like ganache`, which can go back within a hardfork",
+            self.head.header.number
+        );
+        earliest
     }
 
     /// Returns the earliest time that cheats have set for the next block, if they have.
@@ -130,7 +179,7 @@ impl Chain {
     }
 
     /// Cancels the part of an unused increase that lies after `timestamp`, to which the clock was set.
-    pub(super) fn limit_increase(&mut self, timestamp: u64) {
+    fn limit_increase(&mut self, timestamp: u64) {
         if self.head.increased_to > Some(timestamp) {
             Arc::make_mut(&mut self.head).increased_to = Some(timestamp);
         }
@@ -183,13 +232,18 @@ impl Chain {
     }
 
     fn checked_timestamp(&self, now_ms: u64) -> Option<u64> {
-        let newest = self.head.header.timestamp;
-        let settings = &self.settings;
+        let (newest, settings) = (self.earliest_time(), &self.settings);
         let wanted = match (
             settings.next_block_timestamp,
             settings.block_timestamp_interval,
         ) {
+            (Some(timestamp), _) if timestamp < newest && self.may_name_past(timestamp) => {
+                return Some(timestamp);
+            }
             (Some(timestamp), _) => timestamp,
+            (None, Some(seconds)) if self.appendix.habits.time_goes_back => {
+                self.increased_time().checked_add(seconds)?
+            }
             (None, Some(seconds)) => newest.checked_add(seconds)?.max(self.increased_time()),
             (None, None) => self.clock(now_ms)?,
         };
@@ -225,10 +279,14 @@ impl Chain {
         ))
     }
 
+    fn may_name_past(&self, timestamp: u64) -> bool {
+        self.habits().names_past_times && self.may_go_back_to(timestamp)
+    }
+
     /// Checks that a client may set this timestamp for the next block.
     pub fn check_timestamp(&self, timestamp: u64) -> Result<(), Rejection> {
-        let previous = self.head.header.timestamp;
-        if timestamp >= previous {
+        let previous = self.earliest_time();
+        if timestamp >= previous || self.may_name_past(timestamp) {
             return Ok(());
         }
         Err(Rejection::TimestampInPast {
@@ -246,6 +304,17 @@ impl Chain {
     ) -> Result<(Cheat, Option<Outcome>), Rejection> {
         match cheat {
             Cheat::IncreaseTime { seconds } => self.increased(seconds, now_ms),
+            Cheat::SetTime { timestamp, now_ms } => {
+                if self.settings.block_timestamp_interval.is_some()
+                    && !self.appendix.habits.time_goes_back
+                {
+                    tracing::warn!(
+                        "`evm_setTime` does not move blocks whose timestamps have a fixed step; use `evm_setNextBlockTimestamp`"
+                    );
+                }
+                let timestamp = self.reachable_time(timestamp, now_ms);
+                Ok((Cheat::SetTime { timestamp, now_ms }, None))
+            }
             Cheat::Snapshot if self.snapshot_count() >= crate::SNAPSHOTS_MAX => {
                 Err(Rejection::InvalidValue(
                     "another client took a snapshot at the same time; take this one again"
@@ -277,13 +346,23 @@ impl Chain {
                 .ok()
                 .and_then(|seconds| start.checked_add(seconds))
                 .ok_or_else(refuse)?;
+            if self.habits().increase_adds_to_step
+                && self.appendix.habits.time_goes_back
+                && settings.next_block_timestamp.is_none()
+            {
+                let ahead = i128::from(timestamp) - i128::from(self.head.header.timestamp);
+                return Ok((
+                    Cheat::SetTime { timestamp, now_ms },
+                    Some(Outcome::Seconds(ahead)),
+                ));
+            }
             // An increase below the interval must not make the block earlier.
             let timestamp = timestamp.max(self.next_timestamp(now_ms));
             let ahead = offset(timestamp, self.real_time(now_ms));
             let cheat = Cheat::SetNextBlockTimestamp { timestamp };
             return Ok((cheat, Some(Outcome::Seconds(ahead))));
         }
-        let newest = i128::from(self.head.header.timestamp);
+        let newest = i128::from(self.earliest_time());
         let clock = if self.starts_clock() {
             newest
         } else {
@@ -295,8 +374,13 @@ impl Chain {
             clock.min(u64::MAX.into())
         };
         let shown = start.checked_add(seconds).ok_or_else(refuse)?;
-        u64::try_from(shown).map_err(|_| refuse())?;
-        let seconds = shown - clock;
+        let shown = u64::try_from(shown).map_err(|_| refuse())?;
+        let timestamp = self.reachable_time(shown, now_ms);
+        if seconds < 0 && self.appendix.habits.time_goes_back {
+            let outcome = Outcome::Seconds(offset(timestamp, now_ms));
+            return Ok((Cheat::SetTime { timestamp, now_ms }, Some(outcome)));
+        }
+        let seconds = i128::from(timestamp) - clock;
         Ok((Cheat::IncreaseTime { seconds }, None))
     }
 }

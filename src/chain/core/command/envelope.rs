@@ -16,6 +16,7 @@ use crate::{
     mocks::MockChange,
     policy::PolicyChange,
     refresh::Refresh,
+    spec::habits::LoggedHabits,
 };
 use alloy::primitives::{Address, B256, Bytes};
 use praline_types::LogPosition;
@@ -99,6 +100,12 @@ pub enum Extension {
     /// Does what [`Self::Refresh`] does, and goes on to the number and the time that the fork had reached.
     #[doc(hidden)]
     RefreshOnward(Arc<Refresh>),
+    /// Sets the habits of another dev node that later entries follow.
+    #[doc(hidden)]
+    SetHabits(#[serde(with = "crate::wire::json")] LoggedHabits),
+    /// Replaces the configured default gas price, in wei.
+    #[doc(hidden)]
+    SetDefaultGasPrice(u64),
 }
 
 /// A change that a node sends to the leader.
@@ -218,6 +225,8 @@ impl Envelope {
                 | Extension::EarlierHashes { .. }
                 | Extension::Notice(_)
                 | Extension::LoadsKeepSnapshots
+                | Extension::SetHabits(_)
+                | Extension::SetDefaultGasPrice(_)
                 | Extension::KeepOutcomes(_)
                 | Extension::Catalogue(_),
             ) => false,
@@ -247,6 +256,8 @@ impl Chain {
             | Extension::EarlierHashes { .. }
             | Extension::Identity(_)
             | Extension::Notice(_)
+            | Extension::SetHabits(_)
+            | Extension::SetDefaultGasPrice(_)
             | Extension::Contracts(_) => Ok(()),
             Extension::Reorg(_) | Extension::FreeCodes(_) | Extension::KeepOutcomes(_) => Err(
                 Rejection::InvalidValue("only the leader makes this entry".to_owned()),
@@ -323,6 +334,8 @@ impl Chain {
             Extension::SeparateSnapshots => chain.appendix.separate_snapshots = true,
             Extension::DropSnapshots { first, last } => chain.drop_snapshots(*first, *last),
             Extension::SetBlockRules(rules) => chain.appendix.block_rules = *rules,
+            Extension::SetHabits(habits) => chain.appendix.habits = *habits,
+            Extension::SetDefaultGasPrice(price) => chain.appendix.default_gas_price = Some(*price),
         }
         chain.stay_new(self, extension);
         changes.version = chain.version;

@@ -234,7 +234,7 @@ impl ForkBase {
         {
             dev.extra_data = header.extra_data.clone();
         }
-        ChainSpec {
+        let mut spec = ChainSpec {
             chain_id: self.chain_id,
             network_id: network_id.unwrap_or(self.chain_id),
             forks,
@@ -250,6 +250,8 @@ impl ForkBase {
                 ..configured.genesis.clone()
             },
             ..configured.clone()
-        }
+        };
+        spec.local_mut().habits = configured.local().habits;
+        spec
     }
 }

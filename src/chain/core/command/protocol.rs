@@ -11,6 +11,7 @@
 //! | 3 | 0.3.0 |
 //! | 4 | 0.4.0 |
 //! | 5 | 0.5.0 |
+//! | 6 | 0.6.0 |
 //!
 //! *Invariant.* No match here has a wildcard arm, so a new variant does not compile before it has a protocol.
 
@@ -126,6 +127,12 @@ impl Command {
             Self::Extension(Extension::KeepOutcomes(_)) => since(4, "drop old outcomes"),
             Self::Extension(Extension::Catalogue(_)) => since(4, "run several chains"),
             Self::Extension(Extension::Refresh(_)) => since(4, "move a fork with its changes"),
+            Self::Extension(Extension::SetHabits(_)) => {
+                since(6, "imitate the blocks of another node")
+            }
+            Self::Extension(Extension::SetDefaultGasPrice(_)) => {
+                since(6, "change the default gas price")
+            }
             Self::Extension(Extension::Policy(_)) => since(5, "change the settings of a chain"),
             Self::Extension(Extension::RefreshOnward(_)) => {
                 since(5, "keep the height of a fork that moves")
@@ -159,6 +166,8 @@ impl Command {
                 | Extension::Notice(_)
                 | Extension::KeepOutcomes(_)
                 | Extension::Catalogue(_)
+                | Extension::SetHabits(_)
+                | Extension::SetDefaultGasPrice(_)
                 | Extension::Policy(_)
                 | Extension::Refresh(_)
                 | Extension::RefreshOnward(_),

@@ -6,7 +6,7 @@
 mod format;
 
 use alloy::primitives::{Address, address, map::AddressMap};
-pub use format::format_call;
+pub use format::{arguments_of_call, format_call};
 use revm::{
     Inspector,
     context::ContextTr,

@@ -48,6 +48,7 @@ pub fn block_environment(spec: &ChainSpec, chain_id: u64, header: &Header) -> Ev
     let mut environment = strict_environment(spec, chain_id, header);
     let config = &mut environment.cfg_env;
     config.disable_eip3607 = true;
+    config.tx_chain_id_check = !spec.local().habits.accepts_any_chain_id;
     limit_code(spec, config);
     if let Some(bytes) = spec.dev.memory_bytes {
         config.memory_limit = bytes;

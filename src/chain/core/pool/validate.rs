@@ -50,6 +50,7 @@ pub fn stateless(transaction: &SignedTransaction, rules: &Rules<'_>) -> Result<(
     type_allowed(envelope.ty(), &rules.forks)?;
     if let Some(got) = envelope.chain_id()
         && got != rules.chain_id
+        && !rules.spec.local().habits.accepts_any_chain_id
     {
         return Err(Rejection::WrongChainId {
             got,

@@ -13,7 +13,7 @@ use super::{
     policy::{Adopted, Policy},
     startup::Housekeeping,
 };
-use crate::BlockRules;
+use crate::{BlockRules, spec::habits::LoggedHabits};
 use identity::{Instance, RandomAccounts};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -56,6 +56,15 @@ pub struct Appendix {
     /// The entries that have left the chain new. A member that drops this only takes the chain for a used one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) housekeeping: Option<Housekeeping>,
+    /// The habits of the imitated node that are in force.
+    #[serde(skip_serializing_if = "LoggedHabits::is_default")]
+    pub(crate) habits: LoggedHabits,
+    /// A block from which on no timestamp decreases, if an earlier one has. After a revert, it may lie beyond the head.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) times_ascend_from: Option<u64>,
+    /// The price that a client has put in place of the configured default gas price, in wei.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) default_gas_price: Option<u64>,
 }
 
 impl crate::Chain {

@@ -416,6 +416,11 @@ impl Chain {
     /// Makes a block that follows the head the new head, without changing the state.
     pub(crate) fn set_next_head(&mut self, block: &BlockRecord, built_at_ms: u64) {
         let header = &block.header;
+        let is_older =
+            self.appendix.habits.time_goes_back && header.timestamp < self.head.header.timestamp;
+        if is_older || self.appendix.times_ascend_from > Some(header.number) {
+            self.appendix.times_ascend_from = Some(header.number);
+        }
         self.settings.finality.add_block(block.first_number());
         self.pass_range(block);
         self.hashes.insert(header.number, block.hash);

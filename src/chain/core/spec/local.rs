@@ -3,7 +3,7 @@
 //! The released API has these values in [`ChainSpec`]. The program keeps them beside the spec, and converts where it
 //! meets that API. They are neither stored nor in the config's digest, and no log entry depends on them.
 
-use super::{ChainSpec, history::HistoryOptions};
+use super::{ChainSpec, habits::Habits, history::HistoryOptions};
 use std::{path::PathBuf, sync::Arc};
 
 /// The settings of one node's config.
@@ -18,6 +18,9 @@ pub struct LocalOptions {
     pub history: HistoryOptions,
     /// What this node measures.
     pub measures: Measures,
+    /// The habits of the node that this one imitates.
+    #[doc(hidden)]
+    pub habits: Habits,
 }
 
 /// What a node measures, with the files for the reports at its end. An empty path means no file.

@@ -5,6 +5,8 @@ mod gas;
 pub(crate) mod genesis;
 mod genesis_json;
 mod geth;
+#[doc(hidden)]
+pub mod habits;
 pub(crate) mod hardfork;
 pub(crate) mod history;
 mod local;
@@ -228,7 +230,9 @@ impl ChainSpec {
         }
         self.genesis.difficulty = GenesisSpec::difficulty_at(hardfork);
         let added_accounts = self.forks.added_accounts.take();
+        let habits = self.local().habits;
         self.forks = ForkSchedule::at_genesis(hardfork);
+        self.local_mut().habits = habits;
         self.forks.added_accounts = added_accounts;
     }
 

@@ -6,6 +6,7 @@
 #[cfg(test)]
 mod tests;
 
+use crate::spec::habits::Habits;
 use crate::{rejection::Rejection, spec::hardfork::Hardfork};
 use alloy::{
     consensus::{
@@ -120,6 +121,16 @@ pub fn fill(
     request: TransactionRequest,
     defaults: &Defaults,
 ) -> Result<TypedTransaction, Rejection> {
+    fill_with(request, defaults, Habits::NONE)
+}
+
+/// Completes a request as [`fill`] does, and also accepts what the imitated node accepts.
+#[doc(hidden)]
+pub fn fill_with(
+    request: TransactionRequest,
+    defaults: &Defaults,
+    habits: Habits,
+) -> Result<TypedTransaction, Rejection> {
     check(&request, defaults.chain_id)?;
     let tx_type = transaction_type(&request, defaults.fork);
     // ethers leaves the blobs out of a request that the node signs.
@@ -133,7 +144,7 @@ pub fn fill(
             "a transaction of type {missing}"
         )));
     }
-    let common = Common::new(&request, defaults)?;
+    let common = Common::new(&request, defaults, habits)?;
     Ok(match tx_type {
         TxType::Legacy => TypedTransaction::Legacy(TxLegacy {
             // EIP-155.
@@ -194,10 +205,14 @@ struct Common {
 }
 
 impl Common {
-    fn new(request: &TransactionRequest, defaults: &Defaults) -> Result<Self, Rejection> {
+    fn new(
+        request: &TransactionRequest,
+        defaults: &Defaults,
+        habits: Habits,
+    ) -> Result<Self, Rejection> {
         let input = request.input.input().cloned().unwrap_or_default();
         let to = request.to.unwrap_or(TxKind::Create);
-        if to.is_create() && input.is_empty() {
+        if to.is_create() && input.is_empty() && !habits.creates_without_data {
             return Err(Rejection::InvalidTransaction(
                 "contract creation without any data provided".into(),
             ));

@@ -30,7 +30,7 @@ use praline_chain_core::{
         environment::{call_environment, check_memory},
     },
     limits::NodeLimits,
-    spec::{ChainSpec, ForkRules},
+    spec::{ChainSpec, ForkRules, habits::CallBaseFee},
     transaction::fill,
 };
 use revm::{
@@ -129,12 +129,20 @@ impl<'a> CallExecutor<'a> {
     }
 
     /// Waives the fees of a call without a gas price. As in geth, BASEFEE is then zero, unless the caller overrides it.
+    /// Other dev nodes accept any price, and take a tip without a fee cap for the cap.
     fn waive_fees(&mut self, overrides: Option<&BlockOverrides>) {
         let EvmEnv { cfg_env, block_env } = &mut self.environment;
-        if self.transaction.gas_price == 0 {
-            if overrides.is_some_and(|overrides| overrides.base_fee.is_some()) {
-                cfg_env.disable_base_fee = true;
-            } else {
+        let (habit, transaction) = (
+            self.spec.local().habits.call_base_fee,
+            &mut self.transaction,
+        );
+        if habit != CallBaseFee::Checked && transaction.gas_price == 0 {
+            transaction.gas_price = transaction.gas_priority_fee.unwrap_or_default();
+        }
+        if habit != CallBaseFee::Checked || transaction.gas_price == 0 {
+            cfg_env.disable_base_fee = true;
+            let is_overridden = overrides.is_some_and(|overrides| overrides.base_fee.is_some());
+            if !is_overridden && habit != CallBaseFee::Visible {
                 block_env.basefee = 0;
             }
         }
@@ -205,10 +213,12 @@ impl<'a> CallExecutor<'a> {
             let tip = fill::suggested_tip(tip, context.min_gas_price, base_fee).min(cap);
             self.transaction.gas_priority_fee = self.transaction.gas_priority_fee.map(|_| tip);
         }
+        if request.fee_cap() != Some(0) {
+            self.environment.block_env.basefee = base_fee;
+        }
         if request.fee_cap().is_some() {
             return Ok(());
         }
-        self.environment.block_env.basefee = base_fee;
         let price = request::default_price(context, request, base_fee);
         self.transaction.gas_price = price;
         if let Some(tip) = &mut self.transaction.gas_priority_fee {

@@ -16,6 +16,9 @@ impl RecordedSize for ConsoleRecorder {
     }
 }
 
+#[doc(hidden)]
+pub use praline_chain_core::evm::console::arguments_of_call;
+
 /// Returns the line that a call prints, if it is a call of the console.
 pub fn line_of_call(to: Address, input: &[u8]) -> Option<String> {
     (to == CONSOLE_ADDRESS && input.len() <= MAX_INPUT_BYTES).then(|| format_call(input))?

@@ -3,6 +3,7 @@
 'use strict';
 
 const { EventEmitter } = require('node:events');
+const { hasHistory } = require('../defaults.cjs');
 const { ChainError, SolidityError, hardhatError } = require('./errors.cjs');
 const { noteRequest, setLogging } = require('./log.cjs');
 const { branchFor, providerAt } = require('./nodes.cjs');
@@ -139,6 +140,8 @@ class HardhatChain extends EventEmitter {
     const date = chosenDate(this.#network);
     if (forking?.enabled && !made.isFirst && (block === undefined || block !== made.block)) {
       await provider.send('hardhat_reset', [{ forking: { blockNumber: block && hex(BigInt(block)) } }]);
+    } else if (!forking?.enabled && !hasHistory(flags)) {
+      await provider.send('hardhat_reset');
     } else if (!forking?.enabled && date !== undefined) {
       await provider.send('evm_setTime', [date]);
     }

@@ -36,7 +36,7 @@ let measured;
 
 /** Returns a provider of a node or a branch that runs. */
 const providerAt = (/** @type {string} */ address) =>
-  new Provider({ start: async () => address, stop() {}, options() {}, initialAccounts() {} });
+  new Provider({ start: async () => address, stop() {}, options() {}, initialAccounts() {}, delaysEvents: false });
 
 /** @type {(order: Order, flags: string[]) => Promise<Node>} */
 async function start({ name, config, flags, root, block }, shared) {

@@ -54,7 +54,11 @@ function chosenDate(/** @type {Network} */ { initialDate }) {
 const derived = new Map();
 
 function accountsOf(/** @type {Network} */ { accounts }) {
-  if (Array.isArray(accounts)) return accounts.map(({ privateKey, balance }) => ({ secretKey: privateKey, balance: BigInt(balance) }));
+  if (Array.isArray(accounts)) {
+    // Hardhat accepts a key twice, and its last balance counts.
+    const balances = new Map(accounts.map(({ privateKey, balance }) => [privateKey.toLowerCase(), BigInt(balance)]));
+    return Array.from(balances, ([secretKey, balance]) => ({ secretKey, balance }));
+  }
   const { accountsBalance, ...source } = accounts;
   const key = JSON.stringify(source);
   if (!derived.has(key)) derived.set(key, deriveKeys(source));

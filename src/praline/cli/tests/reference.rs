@@ -1,6 +1,10 @@
 //! Generates `docs/options.md` from the parser of the command line, and from the comments of the built-in config.
 
-use super::{flags, ganache, surface::config_keys};
+use super::{
+    flags,
+    ganache::options::{Kind, OPTIONS},
+    surface::config_keys,
+};
 use crate::{
     cli::compat,
     config::{BUILTIN_CONFIG, ClusterConfig, Settings},
@@ -227,20 +231,40 @@ fn write_config_keys(out: &mut String, limits_page: &str) {
 
 fn write_foreign_flags(out: &mut String) {
     out.push_str(
-        "\n## Flags of ganache\n\n`praline` also takes ganache's spellings. Its switches accept `true` and `false`, \
-         and the prefix `--no-`.\n",
+        "\n## Flags of ganache\n\n`praline` takes each option of ganache as a flag, such as `--chain.time`, and the npm package takes it in \
+         JavaScript. Switches accept `true` and `false`, and the prefix `--no-`. On the command line, a time may be in seconds, in \
+         milliseconds or in words, and a date without a time zone is in UTC.\n",
     );
-    let mut spellings: Vec<(String, Vec<String>)> = Vec::new();
-    for (name, ours) in ganache::meanings() {
-        let name = format!("--{name}");
-        match spellings.iter_mut().find(|(known, _)| *known == ours) {
-            Some((_, names)) => names.push(name),
-            None => spellings.push((ours, vec![name])),
-        }
-    }
-    let spellings = spellings.into_iter();
-    let rows = spellings.map(|(ours, names)| vec![code_list(names), ours]);
-    table(out, &["ganache", "Praline"], rows);
+    let rows = OPTIONS.iter().map(|option| {
+        let meaning = match (option.flag, option.kind) {
+            (None, _) => option
+                .refused
+                .or(option.ignored)
+                .unwrap_or("only in JavaScript")
+                .to_owned(),
+            (Some(flag), Kind::Opposite) => format!("the opposite of `--{flag}`"),
+            (Some(flag), Kind::Header) => format!("`--{flag} '{}VALUE'`", option.prefix),
+            (Some(flag), Kind::Depth) => format!("`--{flag}=-VALUE`"),
+            (Some(flag), _) => format!("`--{flag}`"),
+        };
+        let aliases = option.aliases.iter().map(|name| format!("--{name}"));
+        vec![
+            format!("`{}`", option.name),
+            code_list(aliases),
+            code_list(option.flat.iter().map(ToString::to_string)),
+            meaning,
+        ]
+    });
+    table(
+        out,
+        &[
+            "option",
+            "other flags",
+            "flat names in JavaScript",
+            "Praline",
+        ],
+        rows,
+    );
 
     out.push_str("\n## Flags that are ignored or refused\n\nThese flags of anvil and ganache have no meaning here.\n");
     let rows = compat::effects().map(|(names, effect, reason)| {

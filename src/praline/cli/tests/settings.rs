@@ -96,7 +96,8 @@ fn applied_by_forks(config: &ClusterConfig) -> String {
     (dev.clock_from_genesis, dev.create2_deployer) = (false, true);
     let pool = (spec.order, spec.min_gas_price, spec.auto_impersonate);
     let local = (spec.mining, pool, &spec.limits, dev, spec.genesis.coinbase);
-    format!("{choices:?} {local:?} {:?}", spec.local().shares_seconds)
+    let habits = (spec.local().shares_seconds, spec.local().habits);
+    format!("{choices:?} {local:?} {habits:?}")
 }
 
 #[test]
@@ -108,7 +109,10 @@ fn a_fork_applies_each_flag_of_the_chain_or_says_that_it_does_not() {
     std::fs::write(&genesis, text).unwrap();
     let plain = config_of(&[]).unwrap();
     assert_eq!(plain.fork.options.choices.unapplied, None);
-    let describes_chain = |key: &str| key.starts_with("chain.") || key.starts_with("mining.");
+    // A start locks the accounts after it has forked, so that key does not reach the chain's spec.
+    let describes_chain = |key: &str| {
+        (key.starts_with("chain.") && key != "chain.lock_accounts") || key.starts_with("mining.")
+    };
     let rows = flags::keys().filter(|(_, key)| describes_chain(key));
     let rows: BTreeSet<&str> = rows.map(|(row, _)| row).collect();
     assert!(rows.len() > 30, "{rows:?}");
@@ -130,6 +134,9 @@ fn a_fork_applies_each_flag_of_the_chain_or_says_that_it_does_not() {
         let mut words: Vec<&str> = [flag].into_iter().chain(value).collect();
         if flag == "--mixed-mining" {
             words.extend(["--block-time", "1"]);
+        }
+        if flag == "--any-chain-id" {
+            words.push("--ephemeral");
         }
         let config = config_of(&words).unwrap();
         let unapplied = config.fork.options.choices.unapplied.as_ref();

@@ -74,7 +74,12 @@ pub(super) fn config_keys() -> BTreeSet<String> {
 fn offered(root: &Path) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     add_command(&flags::command(), "praline", &mut names);
-    names.extend(ganache::names().map(|name| format!("flag praline --{name}")));
+    names.extend(
+        ganache::options::OPTIONS
+            .iter()
+            .flat_map(ganache::options::GanacheOption::spellings)
+            .map(|name| format!("flag praline --{name}")),
+    );
     names.extend(config_keys().iter().map(|key| format!("key {key}")));
     // A test of `praline-rpc` keeps this table equal to the methods.
     let page = fs::read_to_string(root.join("docs/rpc.md")).unwrap();

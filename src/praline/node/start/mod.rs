@@ -8,6 +8,7 @@
 //! Signals, the banner and the end of the process are the caller's.
 
 pub(super) mod chains;
+mod ganache;
 pub(super) mod genesis;
 mod identity;
 mod initialize;
@@ -132,14 +133,23 @@ pub(crate) async fn start(
         });
         shared.config = policy::with_settings_in_force(config, replica);
     }
-    for member in &members {
+    complete(&shared, &members, continues).await?;
+    Nodes::serve(Arc::new(shared), members, rows, dumps, continues).await
+}
+
+/// Does what follows the initialization of the main chain, before any client is served.
+async fn complete(shared: &Shared, members: &[Member], continues: bool) -> Result<(), NodeError> {
+    for member in members {
         shared.complete(member);
     }
-    if let Some(member) = members.first() {
-        let is_alone = shared.root.is_none();
-        chains::create(&shared.config, member.backend(), is_alone, printer).await?;
+    let Some(member) = members.first() else {
+        return Ok(());
+    };
+    let (config, printer, is_alone) = (&shared.config, &shared.printer, shared.root.is_none());
+    if !is_alone && !continues {
+        ganache::complete_new_chain(config, member.backend(), printer).await;
     }
-    Nodes::serve(Arc::new(shared), members, rows, dumps, continues).await
+    chains::create(config, member.backend(), is_alone, printer).await
 }
 
 fn warn(config: &Config, surveys: &[DirSurvey], printer: &Printer) {

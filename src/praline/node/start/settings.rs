@@ -380,7 +380,10 @@ async fn send(backend: &dyn Backend, change: SettingsChange, printer: &Printer) 
 }
 
 /// Writes as soon as there is a leader.
-async fn write_with_retry(backend: &dyn Backend, write: Write) -> Result<(), WriteError> {
+pub(super) async fn write_with_retry(
+    backend: &dyn Backend,
+    write: Write,
+) -> Result<(), WriteError> {
     until_available(|| backend.write(write.clone()))
         .await
         .map(drop)

@@ -36,7 +36,7 @@ class NodeChain(PartOfPyEvm):
         """`original` is py-evm's chain, which stays at its genesis block and provides the types of the hardfork."""
         self._branch, self._original = branch, original
         self._vm = original.get_vm()
-        self.chain_id: int = original.chain_id
+        self._chain_id: int = original.chain_id
         self.gas_estimator = original.gas_estimator
         self.get_vm_class_for_block_number = original.get_vm_class_for_block_number
         self.get_transaction_builder = self._vm.get_transaction_builder
@@ -47,6 +47,15 @@ class NodeChain(PartOfPyEvm):
         self._receipts: dict[bytes, list[SimpleNamespace]] = {}
         self._cheated: dict[str, object] = {}
         self._append(original.get_canonical_block_by_number(0))
+
+    @property
+    def chain_id(self) -> int:
+        return self._chain_id
+
+    @chain_id.setter
+    def chain_id(self, chain_id: int) -> None:
+        self._branch.call("anvil_setChainId", chain_id)
+        self._chain_id = chain_id
 
     def _append(self, block: Any) -> None:
         self._canonical.append(block)

@@ -22,7 +22,11 @@ use alloy::{
     eips::BlockId,
     primitives::{Address, B256, Bytes, LogData},
 };
-use praline_chain::{evm::trace::console::line_of_call, mocks::mock_of, state::StateRead};
+use praline_chain::{
+    evm::trace::console::{arguments_of_call, line_of_call},
+    mocks::mock_of,
+    state::StateRead,
+};
 use praline_solidity::{Decoder, Project};
 use serde_json::Value;
 
@@ -182,6 +186,14 @@ fn write(
                 o.object("creates", |o| decoded::creation_fields(o, &creation));
             } else if let Some(line) = to.and_then(|to| line_of_call(to, input)) {
                 o.text("console", &line);
+                o.list("consoleArguments", |list| {
+                    for (kind, value) in arguments_of_call(input).unwrap_or_default() {
+                        Object::write(list.next(), |o| {
+                            o.text("type", &kind);
+                            o.text("value", &value);
+                        });
+                    }
+                });
             } else if let Some(function) =
                 to.and_then(|to| decoder.call(to, input, returned.map(|data| &data[..])))
             {

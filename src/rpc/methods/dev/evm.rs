@@ -79,9 +79,6 @@ async fn mine_blocks(
 ) -> Result<Option<Outcome>, RpcError> {
     let options = options.unwrap_or_default();
     let count = options.blocks.unwrap_or(1);
-    if let Some(timestamp) = options.timestamp {
-        check_timestamp(call, timestamp).await?;
-    }
     call.mine(count, None, options.timestamp).await
 }
 
@@ -168,7 +165,7 @@ async fn increase_time(call: Call, more: i128) -> RpcResult {
 /// The value from which a time is in milliseconds, as in ganache. In seconds it would be in the year 5138.
 const MILLISECONDS_FROM: u64 = 100_000_000_000;
 
-/// Returns the change of the clock's offset; ganache returns the offset.
+/// Returns the change of the clock's offset.
 async fn set_time(call: Call, Number(time): Number<u64>) -> RpcResult {
     let timestamp = if time >= MILLISECONDS_FROM {
         time / 1000
@@ -177,10 +174,7 @@ async fn set_time(call: Call, Number(time): Number<u64>) -> RpcResult {
     };
     let now_ms = call.backend.now_ms();
     let change = seconds(&call, Cheat::SetTime { timestamp, now_ms }).await?;
-    Ok(Json::number(match call.results() {
-        Results::Ganache => i128::from(timestamp) - i128::from(now_ms / 1000),
-        _ => change,
-    }))
+    Ok(Json::number(change))
 }
 
 async fn set_next_timestamp(call: Call, Number(timestamp): Number<u64>) -> RpcResult {

@@ -59,9 +59,10 @@ impl FromParam for CallBlock {
 async fn run_at<T: Send + 'static>(
     call: &Call,
     id: BlockId,
+    named_gas: Option<u64>,
     run: impl FnOnce(&CallContext<'_>) -> Result<T, RpcError> + Send + 'static,
 ) -> Result<T, RpcError> {
-    let call_gas = call.node.limits.call_gas.of(call.group());
+    let call_gas = persona_gas::call_gas(call, named_gas);
     call.run_on_view(move |view| at(view, id, call_gas, run))
         .await
 }
@@ -82,7 +83,7 @@ async fn run_low_gas(
     let result = at(
         &view,
         id,
-        call.node.limits.call_gas.of(call.group()),
+        persona_gas::call_gas(call, request.gas),
         |context| Ok(call::call_briefly(context, request, state)),
     )?;
     Ok(result.transpose()?)
@@ -119,7 +120,7 @@ async fn run_call(call: &Call, asked: Arc<TracedCall>, id: BlockId) -> RpcResult
     }
     let (style, console) = (call.printer().tree_style(), call.printer().wants_console());
     let named = style.map(|style| (style, call.clone()));
-    let (called, tree) = run_at(call, id, move |context| {
+    let (called, tree) = run_at(call, id, asked.request.gas, move |context| {
         let (request, state, block) = (&asked.request, asked.state.as_ref(), asked.block.as_ref());
         if let (true, Some((style, named))) = (CAN_PRINT, named) {
             let (called, tree) = with_names(&named, None, |names| {
@@ -175,7 +176,7 @@ async fn estimate(call: &Call, asked: Arc<TracedCall>, id: BlockId) -> RpcResult
     let persona = call.node.persona();
     let wants_failure = call.node.errors == ErrorProfile::Ganache;
     let console = call.printer().wants_console();
-    let (estimated, failure) = run_at(call, id, move |context| {
+    let (estimated, failure) = run_at(call, id, asked.request.gas, move |context| {
         let (request, state, block) = (&asked.request, asked.state.as_ref(), asked.block.as_ref());
         if !persona.estimates_unfunded {
             persona_gas::check_value(context, request, state)?;
@@ -205,7 +206,7 @@ async fn create_access_list(
     state: Option<StateOverride>,
     _block: CallBlock,
 ) -> RpcResult {
-    run_at(&call, id.unwrap_or_default(), move |context| {
+    run_at(&call, id.unwrap_or_default(), request.gas, move |context| {
         let (list, gas, error) = call::create_access_list(context, &request, state.as_ref())?;
         Ok(Json::object(|o| {
             access_list(o.key("accessList"), &list);

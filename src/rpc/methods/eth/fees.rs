@@ -33,8 +33,7 @@ pub(crate) fn suggested_price(chain: &Chain, persona: &Persona) -> u128 {
         && chain.settings().next_base_fee.is_none();
     let genesis_fee = (head.base_fee_per_gas).filter(|_| is_first && persona.suggests_genesis_fee);
     let base_fee = u128::from(chain.next_base_fee().max(genesis_fee.unwrap_or(0)));
-    let dev = &chain.spec().dev;
-    let price = match dev.default_gas_price {
+    let price = match chain.chosen_gas_price() {
         Some(price) => price.max(base_fee),
         None => base_fee.saturating_add(chain.suggested_tip()),
     };
@@ -77,7 +76,8 @@ async fn fee_history(
             o.null("gasUsedRatio");
         }));
     }
-    call.run_on_view(move |view| history(view, count, newest, &percentiles))
+    let persona = call.node.persona();
+    call.run_on_view(move |view| history(view, count, newest, &percentiles, persona))
         .await
 }
 
@@ -110,7 +110,13 @@ struct Line {
     rewards: Vec<u128>,
 }
 
-fn history(view: &View, count: u64, newest: BlockNumberOrTag, percentiles: &[f64]) -> RpcResult {
+fn history(
+    view: &View,
+    count: u64,
+    newest: BlockNumberOrTag,
+    percentiles: &[f64],
+    persona: &Persona,
+) -> RpcResult {
     let head = view.chain().head().header.number;
     let last = match newest {
         BlockNumberOrTag::Number(number) if number > head => {
@@ -141,7 +147,7 @@ fn history(view: &View, count: u64, newest: BlockNumberOrTag, percentiles: &[f64
     // The history begins after the newest gap, as it does after the genesis block.
     for number in (oldest..=last).rev() {
         let Some(block) = block(number)? else { break };
-        let mut line = line(&block, view.chain().spec(), percentiles);
+        let mut line = line(&block, view.chain().spec(), percentiles, persona);
         for reward in &mut line.rewards {
             *reward = least.max(*reward);
         }
@@ -152,7 +158,7 @@ fn history(view: &View, count: u64, newest: BlockNumberOrTag, percentiles: &[f64
     let next = match last.cmp(&head) {
         Ordering::Less => match block(last + 1)? {
             Some(next) => {
-                let next = line(&next, view.chain().spec(), &[]);
+                let next = line(&next, view.chain().spec(), &[], persona);
                 (next.base_fee, next.blob_base_fee)
             }
             None => fees_after(&newest_block, view.chain().spec()),
@@ -179,7 +185,7 @@ fn fees_after(block: &BlockRecord, spec: &ChainSpec) -> (u128, u128) {
     (base.unwrap_or_default().into(), blob.unwrap_or_default())
 }
 
-fn line(block: &BlockRecord, spec: &ChainSpec, percentiles: &[f64]) -> Line {
+fn line(block: &BlockRecord, spec: &ChainSpec, percentiles: &[f64], persona: &Persona) -> Line {
     let header = &block.header;
     let blobs = spec.rules(header).blobs;
     let max_blob_gas = blobs.map_or(0, |params| params.max_blob_gas_per_block());
@@ -190,7 +196,7 @@ fn line(block: &BlockRecord, spec: &ChainSpec, percentiles: &[f64]) -> Line {
             .unwrap_or_default(),
         gas_used_ratio: ratio(header.gas_used, header.gas_limit),
         blob_gas_used_ratio: ratio(header.blob_gas_used.unwrap_or_default(), max_blob_gas),
-        rewards: rewards(block, spec.forks.l2(), percentiles),
+        rewards: rewards(block, spec.forks.l2(), percentiles, persona),
     }
 }
 
@@ -203,7 +209,7 @@ fn ratio(used: u64, limit: u64) -> f64 {
 }
 
 /// Returns the effective tips at percentiles of the block's gas. Each transaction has the weight of its used gas.
-fn rewards(block: &BlockRecord, l2: L2Rules, percentiles: &[f64]) -> Vec<u128> {
+fn rewards(block: &BlockRecord, l2: L2Rules, percentiles: &[f64], persona: &Persona) -> Vec<u128> {
     let base_fee = block.header.base_fee_per_gas.unwrap_or_default();
     let mut tips: Vec<(u128, u64)> = block
         .transactions
@@ -214,6 +220,11 @@ fn rewards(block: &BlockRecord, l2: L2Rules, percentiles: &[f64]) -> Vec<u128> {
     tips.sort_by_key(|(tip, _)| *tip);
     // Sum the transactions' gas: since Amsterdam, the header's `gasUsed` differs from it (EIP-7778, EIP-8037).
     let paid: u64 = tips.iter().map(|(_, gas)| gas).sum();
+    let whole = if persona.ranks_tips_by_gas_limit {
+        block.header.gas_limit
+    } else {
+        paid
+    };
     let Some((first, rest)) = tips.split_first() else {
         return vec![0; percentiles.len()];
     };
@@ -223,7 +234,7 @@ fn rewards(block: &BlockRecord, l2: L2Rules, percentiles: &[f64]) -> Vec<u128> {
         .iter()
         .map(|percentile| {
             #[allow(clippy::cast_precision_loss, clippy::cast_sign_loss)]
-            let threshold = (paid as f64 * percentile / 100.0) as u64;
+            let threshold = (whole as f64 * percentile / 100.0) as u64;
             while sum < threshold
                 && let Some((next_tip, gas)) = rest.next()
             {

@@ -34,11 +34,21 @@ pub(super) const METHODS: &[Method] = methods![
 ];
 
 /// Finds logs. On a fork, this includes upstream logs.
-pub(crate) async fn find(call: Call, criteria: FilterCriteria) -> RpcResult {
+pub(crate) async fn find(call: Call, mut criteria: FilterCriteria) -> RpcResult {
     criteria
         .filter
         .check(call.node.limits.log_alternatives(call.group()))?;
     let view = call.view().await?;
+    if let FilterRange::Blocks { from, to } = &mut criteria.range
+        && call.node.persona().shortens_log_ranges
+    {
+        let head = view.chain().head().header.number;
+        let last = view.number_of(to.unwrap_or_default()).min(head);
+        if view.number_of(from.unwrap_or_default()) > last {
+            return Ok(Json::raw("[]"));
+        }
+        *to = Some(last.into());
+    }
     let Some(Earlier {
         logs,
         rest,

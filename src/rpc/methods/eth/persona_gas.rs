@@ -6,7 +6,7 @@ use super::transactions::next_rules;
 use crate::{
     context::{call::Call, execution::at},
     methods::forked::with_facts,
-    protocol::error::RpcError,
+    protocol::{error::RpcError, limits::CallGas},
 };
 use alloy::{
     consensus::Transaction as _,
@@ -51,6 +51,15 @@ pub(super) async fn check_call(call: &Call, request: &TransactionRequest) -> Res
         ))),
         None => Ok(()),
     }
+}
+
+/// Returns the limit on the gas of a call that may name its own.
+pub(super) fn call_gas(call: &Call, named_gas: Option<u64>) -> CallGas {
+    let mut limit = call.node.limits.call_gas.of(call.group());
+    if call.node.persona().grants_call_gas && limit.takes_any_block && !limit.is_fixed {
+        limit.least = limit.least.max(named_gas.unwrap_or(0));
+    }
+    limit
 }
 
 /// Gives a request without `from` the persona's default sender, if it has one.

@@ -20,14 +20,16 @@ use crate::{
 use alloy::{
     consensus::{SignableTransaction as _, TxEip4844Variant, TypedTransaction},
     eips::BlockId,
-    primitives::{Address, Bytes, Signature, eip191_hash_message},
+    primitives::{Address, B256, Bytes, Signature, eip191_hash_message},
     rpc::types::{AccessList, TransactionRequest},
 };
 use praline_chain::{
-    Chain,
+    Chain, Rejection,
     accounts::DevAccount,
+    command::Permission,
     evm::call::estimate_gas_to,
-    transaction::fill::{Defaults, fill},
+    keyring::passphrase_hash,
+    transaction::fill::{Defaults, fill_with},
     view::View,
 };
 use std::{borrow::Cow, sync::Arc};
@@ -166,17 +168,37 @@ fn complete_at(
         blob_base_fee: chain.next_blob_base_fee().unwrap_or_default(),
         fork,
     };
-    Ok((Arc::clone(chain), sender, fill(request, &defaults)?))
+    Ok((
+        Arc::clone(chain),
+        sender,
+        fill_with(request, &defaults, chain.habits())?,
+    ))
 }
 
-/// Returns `{raw, tx}`, as execution-apis and geth do.
+/// The hash of a passphrase. Any JSON value is accepted, because an unlocked account ignores it.
+struct Passphrase(B256);
+
+impl Argument for Passphrase {
+    fn read(json: Input<'_>) -> Result<Self, String> {
+        let text = jsonrpc::string(json.text).unwrap_or(Cow::Borrowed(json.text));
+        Ok(Self(passphrase_hash(&text)))
+    }
+}
+
+/// Returns `{raw, tx}`, as execution-apis and geth do. A passphrase opens a locked account for this signature only.
 async fn sign_transaction(
     call: Call,
     request: TransactionRequest,
-    _passphrase: Option<Anything>,
+    passphrase: Option<Passphrase>,
 ) -> RpcResult {
     let (chain, sender, transaction) = complete(&call, request).await?;
-    let account = account(&chain, sender, call.backend.now_ms())?;
+    let now_ms = call.backend.now_ms();
+    let account = match (chain.open_key(sender, now_ms), passphrase) {
+        (Err(Rejection::AccountLocked(_)), Some(Passphrase(hash))) => chain
+            .signing_key(sender, Some(Permission::Passphrase(hash)), now_ms)
+            .ok_or(Rejection::WrongPassphrase(sender))?,
+        _ => account(&chain, sender, now_ms)?,
+    };
     let signed = account.sign_transaction(transaction)?;
     Ok(Json::object(|o| {
         o.data("raw", signed.network_encoding());

@@ -85,14 +85,20 @@ struct Offer {
 }
 
 impl Offer {
-    fn of(write: &Write) -> Option<Self> {
+    /// Returns `None` for a transaction that the leader refuses for a better reason, or never leaves waiting.
+    fn of(write: &Write, chain_id: u64) -> Option<Self> {
         match write {
-            Write::Transaction(signed) if !signed.is_deposit() => Some(Self {
-                sender: Some(signed.sender),
-                nonce: Some(signed.nonce()),
-                gas_price: signed.envelope.gas_price(),
-                fee_cap: Some(signed.fee_cap()),
-            }),
+            Write::Transaction(signed)
+                if !signed.is_deposit()
+                    && signed.envelope.chain_id().is_none_or(|id| id == chain_id) =>
+            {
+                Some(Self {
+                    sender: Some(signed.sender),
+                    nonce: Some(signed.nonce()),
+                    gas_price: signed.envelope.gas_price(),
+                    fee_cap: Some(signed.fee_cap()),
+                })
+            }
             Write::Unsigned(request) | Write::Permitted { request, .. } => Some(Self {
                 sender: request.from,
                 nonce: request.nonce,
@@ -106,14 +112,15 @@ impl Offer {
 
 /// Refuses a transaction that automine would not put into the next block, if the imitated node does.
 pub(super) async fn check(call: &Call, write: &Write) -> Result<(), RpcError> {
-    let refuses = call.node.persona().waiting == Waiting::Refused;
-    let Some(offer) = Offer::of(write).filter(|_| refuses) else {
-        return Ok(());
-    };
-    let chain = call.chain().await?;
-    if !chain.settings().automine {
+    if call.node.persona().waiting != Waiting::Refused {
         return Ok(());
     }
+    let chain = call.chain().await?;
+    let Some(offer) =
+        Offer::of(write, chain.settings().chain_id).filter(|_| chain.settings().automine)
+    else {
+        return Ok(());
+    };
     let sender = offer.sender.or_else(|| chain.accounts().first().copied());
     if let Some((sender, nonce)) = sender.zip(offer.nonce) {
         check_nonce(call, sender, nonce).await?;

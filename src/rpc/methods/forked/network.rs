@@ -57,7 +57,7 @@ pub(super) fn fork_of(view: &View) -> Option<ForkPoint> {
 }
 
 /// Forwards a call. The parameters are passed as text, which uses less memory while waiting than parsed JSON.
-pub(super) async fn pass(call: &Call, method: &str, params: String) -> Result<Json, RpcError> {
+pub(crate) async fn pass(call: &Call, method: &str, params: String) -> Result<Json, RpcError> {
     let _turn = call.upstream_turn().await;
     let asked = call.backend.call_upstream(method.to_owned(), params);
     Ok(Json::raw(asked.await?))

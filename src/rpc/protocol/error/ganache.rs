@@ -2,7 +2,7 @@
 //! measured against ganache. They are not the default, because viem cannot decode these reverts.
 //!
 //! Three properties of ganache are left out: `stack` and `name`, which expose its source code; HTTP status 400 for
-//! invalid JSON; and its acceptance of invalid requests (a tip above the fee cap, a short address).
+//! invalid JSON; and its acceptance of invalid requests (a tip above the fee cap).
 
 use super::{
     Cause, INVALID_PARAMS, METHOD_NOT_FOUND, PARSE_ERROR, RpcError, SERVER_ERROR,
@@ -115,9 +115,13 @@ impl RpcError {
             {
                 ErrorObjectOwned::owned(PLAIN_ERROR, object.message(), object.data())
             }
-            None | Some(Cause::AsGanache(_) | Cause::Imitated(_) | Cause::Unavailable { .. }) => {
-                object
-            }
+            None
+            | Some(
+                Cause::AsGanache(_)
+                | Cause::Worded
+                | Cause::Imitated(_)
+                | Cause::Unavailable { .. },
+            ) => object,
         };
         Self {
             object,
@@ -160,7 +164,9 @@ fn rejected(rejection: &Rejection, object: &ErrorObjectOwned) -> ErrorObjectOwne
         | Rejection::Underpriced { .. }
         | Rejection::AlreadyKnown => (TRANSACTION_REJECTED, "transaction underpriced".to_owned()),
         Rejection::UnknownAccount(_) => (PLAIN_ERROR, "sender account not recognized".to_owned()),
-        Rejection::TimestampInPast { .. } => (PLAIN_ERROR, object.message().to_owned()),
+        Rejection::AccountLocked(_) | Rejection::TimestampInPast { .. } => {
+            (PLAIN_ERROR, object.message().to_owned())
+        }
         _ => (SERVER_ERROR, object.message().to_owned()),
     };
     ErrorObjectOwned::owned(code, text, None::<()>)

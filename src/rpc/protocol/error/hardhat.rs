@@ -1,7 +1,7 @@
 //! Implements `--errors hardhat`: the messages of Hardhat's node, for test suites that compare them. Halts have data,
 //! too, because Hardhat's matchers do not treat an error without data as a revert.
 
-use super::{Cause, EXECUTION_REVERTED, RpcError, SERVER_ERROR};
+use super::{Cause, EXECUTION_REVERTED, RpcError, SERVER_ERROR, TRANSACTION_REJECTED};
 use praline_chain::Rejection;
 use praline_solidity as solidity;
 
@@ -18,6 +18,10 @@ impl RpcError {
             (_, Some(Cause::Rejected(rejection))) => {
                 return match rejected(rejection) {
                     Some(text) => self.reworded(SERVER_ERROR, text),
+                    None if self.code() == TRANSACTION_REJECTED => {
+                        let text = self.message().to_owned();
+                        self.reworded(SERVER_ERROR, text)
+                    }
                     None => self,
                 };
             }
@@ -59,6 +63,12 @@ fn rejected(rejection: &Rejection) -> Option<String> {
         ),
         Rejection::TimestampInPast { got, previous } => {
             format!("Timestamp {got} is lower than the previous block's timestamp {previous}")
+        }
+        Rejection::Underpriced { got, needed } => {
+            format!("Transaction gas price is {got}, which is below the minimum of {needed}")
+        }
+        Rejection::TipAboveFeeCap { tip, max_fee, .. } => {
+            format!("maxPriorityFeePerGas ({tip}) is bigger than maxFeePerGas ({max_fee})")
         }
         Rejection::ReplacementUnderpriced => "Replacement transaction underpriced.".to_owned(),
         Rejection::UnknownAccount(address) => format!("Unknown account {address:#x}"),

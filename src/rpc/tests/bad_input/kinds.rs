@@ -143,7 +143,7 @@ fn scalar(name: &str) -> Row {
             json!({"contracts": []}),
             json!([1, true, "text", [], {}, {"contracts": 1}, {"contracts": [], "other": 1}]),
         ),
-        "Anything" => ("anything", json!({"a": [1, null]}), json!([])),
+        "Anything" | "Passphrase" => ("anything", json!({"a": [1, null]}), json!([])),
         _ => return None,
     })
 }

@@ -42,6 +42,7 @@ impl Chain {
         // The first block's time is that of a config or of another network, and that block is never pruned.
         let first = after
             .max(Retention::horizon(self).block)
+            .max(self.appendix.times_ascend_from.unwrap_or(0))
             .max(self.spec.genesis.number + 1);
         let at = |number| {
             Ok::<_, StoreError>(

@@ -168,6 +168,43 @@ fn pruned_history_is_deleted_and_its_reads_fail() {
 }
 
 #[test]
+fn a_block_that_is_older_than_its_parent_makes_no_earlier_block_old() {
+    let (mut node, _) = paid(1);
+    let mut habits = crate::spec::habits::Habits::NONE.logged;
+    habits.time_goes_back = true;
+    node.extend(Extension::SetHabits(habits));
+    mine_range(&mut node, 10);
+    let today = node.chain.head().header.timestamp;
+    let mine_at = |node: &mut TestNode, timestamp| {
+        let built = node.chain.build_block_of(&[], timestamp, None).unwrap();
+        node.apply(crate::command::Body::Blocks(vec![built.proposal()]));
+    };
+    mine_at(&mut node, 1000);
+    mine_range(&mut node, 30);
+    let keep = KeepHistory::new(Some(Window::Seconds(60)), None);
+    let due = |node: &TestNode| node.chain.due_pruning(keep, &*node.archive).unwrap();
+    assert_eq!(due(&node), None);
+    // The way back to today is a jump, for which the leader waits, although the first and the last block are close in time.
+    mine_at(&mut node, today + 1);
+    let mut node = node.restarted();
+    let jump = node
+        .chain
+        .recent_jump(0, 60, 86_400, &*node.archive)
+        .unwrap()
+        .unwrap();
+    assert_eq!((jump.block, jump.from), (43, 1030));
+    mine_at(&mut node, 2000);
+    mine_range(&mut node, 100);
+    assert_eq!(
+        due(&node),
+        Some(Extension::Prune {
+            first_block: 84,
+            first_state_block: 0
+        })
+    );
+}
+
+#[test]
 fn a_duration_counts_from_the_timestamp_of_the_head() {
     let (mut node, _) = paid(1);
     mine_range(&mut node, 1000);

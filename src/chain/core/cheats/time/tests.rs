@@ -122,13 +122,13 @@ fn the_last_time_can_be_reached_and_not_be_passed() {
     let increase = Cheat::IncreaseTime { seconds: 1 };
     assert!(node.chain.resolve_cheat(increase, NOW_MS).is_err());
     assert!(node.chain.timestamp_after(0, true, NOW_MS).is_err());
-    // The clock stands still, also after a restart, and can be set back.
+    // The clock stands still, also after a restart, and goes back no further than the newest block.
     let mut again = node.restarted();
     assert_eq!(again.chain.settings(), node.chain.settings());
     let later = NOW_MS + 60_000;
     assert_eq!(again.chain.settings().clock(later), None);
     again.settle(Cheat::IncreaseTime { seconds: -100 }, later);
-    assert_eq!(again.chain.settings().clock(later), Some(u64::MAX - 100));
+    assert_eq!(again.chain.settings().clock(later), Some(u64::MAX));
 }
 
 #[test]

@@ -18,12 +18,23 @@ static FUNCTIONS: LazyLock<HashMap<[u8; 4], Vec<DynSolType>>> = LazyLock::new(fu
 
 /// Returns the line of a call, or `None` if the input is no call of the console's functions.
 pub fn format_call(input: &[u8]) -> Option<String> {
+    Some(line(&decode_call(input)?))
+}
+
+/// Returns the arguments of a call to the console, each as its Solidity type and its text.
+#[doc(hidden)]
+pub fn arguments_of_call(input: &[u8]) -> Option<Vec<(String, String)>> {
+    let described = |value: &DynSolValue| Some((value.sol_type_name()?.into_owned(), plain(value)));
+    decode_call(input)?.iter().map(described).collect()
+}
+
+fn decode_call(input: &[u8]) -> Option<Vec<DynSolValue>> {
     let (selector, data) = input.split_first_chunk::<4>()?;
     let types = FUNCTIONS.get(selector)?;
     let values = DynSolType::Tuple(types.clone())
         .abi_decode_params(data)
         .ok()?;
-    Some(line(values.as_fixed_seq()?))
+    Some(values.as_fixed_seq()?.to_vec())
 }
 
 fn functions() -> HashMap<[u8; 4], Vec<DynSolType>> {

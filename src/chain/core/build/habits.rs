@@ -1,0 +1,126 @@
+//! Gives a block the header and the reward that the imitated node would give it.
+
+use crate::{
+    Chain,
+    block::BlockRecord,
+    command::{Extension, Write},
+    load::{LoadPart, LoadStep},
+    spec::habits::Habits,
+    state::{AccountInfo, StateError, StateOverlay},
+};
+use alloy::{
+    consensus::Header,
+    primitives::{Address, B64, B256, U256, keccak256},
+};
+use alloy_evm::block::calc::base_block_reward;
+use std::sync::Arc;
+
+/// The seeds of the two chains of hashes from which Hardhat takes PREVRANDAO and the beacon root.
+const RANDAO_SEED: &str = "randomMixHashSeed";
+const BEACON_SEED: &str = "randomParentBeaconBlockRootSeed";
+/// The nonce of Hardhat's blocks before the merge.
+const HARDHAT_NONCE: B64 = B64::with_last_byte(0x42);
+
+impl Chain {
+    /// Returns the habits in this node's config.
+    #[doc(hidden)]
+    pub fn habits(&self) -> Habits {
+        self.spec.local().habits
+    }
+
+    /// Returns the entry that puts this node's habits in force, unless they are.
+    #[doc(hidden)]
+    pub fn unlogged_habits(&self) -> Option<Extension> {
+        let wanted = self.habits().logged;
+        (wanted != self.appendix.habits).then_some(Extension::SetHabits(wanted))
+    }
+
+    /// Returns the lowest gas price that the pool accepts, in wei.
+    #[doc(hidden)]
+    pub fn min_pool_price(&self) -> u128 {
+        if self.habits().pools_underpriced && !self.settings.automine {
+            return 0;
+        }
+        self.settings.min_gas_price
+    }
+
+    /// Returns the default gas price of a client or of the config, in wei.
+    #[doc(hidden)]
+    pub fn chosen_gas_price(&self) -> Option<u128> {
+        let changed = self.appendix.default_gas_price.map(u128::from);
+        changed.or(self.spec.dev.default_gas_price)
+    }
+
+    /// Returns the write that gives a chain without blocks the genesis block that Hardhat would create now.
+    #[doc(hidden)]
+    pub fn renewed_genesis(&self, now_ms: u64) -> Option<Write> {
+        let mut header = self.head.header.clone();
+        if self.fork.is_some() || header.number != self.spec.genesis.number {
+            return None;
+        }
+        if !self.spec.dev.clock_from_genesis {
+            header.timestamp = now_ms / 1000;
+        }
+        if self.spec.rules(&header) != self.spec.rules(&self.head.header) {
+            return None;
+        }
+        header.beneficiary = Address::ZERO;
+        if header.difficulty.is_zero() {
+            header.mix_hash = keccak256(RANDAO_SEED);
+        } else {
+            (header.difficulty, header.nonce) = (U256::ONE, HARDHAT_NONCE);
+        }
+        let hash = header.hash_slow();
+        let record = BlockRecord::without_transactions(header, hash, 0)
+            .encode()
+            .into();
+        let steps = vec![LoadStep::Block {
+            record,
+            has_state: true,
+        }];
+        Some(Write::Load(Arc::new(LoadPart { steps })))
+    }
+
+    /// Changes the fields of the next block's header in which the imitated node differs.
+    pub(super) fn imitate_header(&self, header: &mut Header) {
+        let (habits, parent) = (self.appendix.habits, &self.head.header);
+        let is_merged = header.difficulty.is_zero();
+        if habits.keeps_difficulty && !is_merged {
+            header.difficulty = parent.difficulty.max(U256::ONE);
+        }
+        if !habits.has_hardhats_randomness {
+            return;
+        }
+        let is_set = |hash: &B256| !hash.is_zero();
+        if !is_merged {
+            header.nonce = HARDHAT_NONCE;
+        } else if self.settings.next_prev_randao.is_none() {
+            let previous = Some(parent.mix_hash).filter(is_set);
+            header.mix_hash = keccak256(previous.unwrap_or_else(|| keccak256(RANDAO_SEED)));
+        }
+        if let Some(root) = &mut header.parent_beacon_block_root {
+            let previous = parent.parent_beacon_block_root.filter(is_set);
+            *root = previous.map_or_else(|| keccak256(BEACON_SEED), keccak256);
+        }
+    }
+
+    /// Takes back the reward that the block executor always pays, if the imitated node pays none.
+    pub(super) fn withhold_reward(
+        &self,
+        header: &Header,
+        overlay: &mut StateOverlay,
+    ) -> Result<(), StateError> {
+        if self.appendix.habits.pays_no_reward
+            && let Some(reward) = base_block_reward(self.spec.rules(header), header.number)
+            && let Some(mut miner) = overlay.read_account(header.beneficiary)?
+        {
+            miner.balance = miner.balance.saturating_sub(U256::from(reward));
+            if miner == AccountInfo::default() && !overlay.may_have_storage(header.beneficiary) {
+                overlay.remove_account(header.beneficiary);
+            } else {
+                overlay.set_account(header.beneficiary, miner);
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,85 @@
+//! Defines the habits of other dev nodes that the chain itself has to know. `--like` selects them.
+
+use serde::{Deserialize, Serialize};
+
+/// The habits in a node's config. They decide what the leader accepts and builds, and how calls run.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+#[allow(clippy::struct_excessive_bools)] // independent habits, not the states of one machine
+pub struct Habits {
+    /// The habits that the leader has to log before they apply.
+    pub logged: LoggedHabits,
+    /// Whether a client may name any timestamp for a block, even one before its parent's.
+    pub names_past_times: bool,
+    /// Whether `evm_increaseTime` comes on top of a fixed step between timestamps, instead of replacing one step.
+    pub increase_adds_to_step: bool,
+    /// Whether automine gives each transaction a block of its own.
+    pub mines_singly: bool,
+    /// Whether an account with code may send transactions, which EIP-3607 forbids.
+    pub senders_may_have_code: bool,
+    /// Whether a transaction with neither a recipient nor data creates an empty account.
+    pub creates_without_data: bool,
+    /// Whether a transaction below the minimum gas price waits in the pool while automine is off.
+    pub pools_underpriced: bool,
+    /// Whether a transaction may be signed for any chain. Followers need this habit too, so only a chain whose members
+    /// share one config may have it.
+    pub accepts_any_chain_id: bool,
+    /// How calls treat the base fee.
+    pub call_base_fee: CallBaseFee,
+}
+
+/// The habits on which the result of a log entry depends.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+#[non_exhaustive]
+#[allow(clippy::struct_excessive_bools)] // independent habits, not the states of one machine
+pub struct LoggedHabits {
+    /// Whether `evm_setTime` decides the time of the next block, which may then be older than its parent.
+    pub time_goes_back: bool,
+    /// Whether a block before the merge has its parent's difficulty.
+    pub keeps_difficulty: bool,
+    /// Whether a block before the merge pays its miner only the fees.
+    pub pays_no_reward: bool,
+    /// Whether PREVRANDAO, the beacon root and the nonce of a block are those that Hardhat generates.
+    pub has_hardhats_randomness: bool,
+}
+
+/// How calls and estimates treat the base fee.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum CallBaseFee {
+    /// As in geth, a price must reach the base fee, and a call without a price sees a base fee of zero.
+    #[default]
+    Checked,
+    /// Any price is accepted, and a call sees the block's base fee.
+    Visible,
+    /// Any price is accepted, and a call sees a base fee of zero.
+    Zero,
+}
+
+impl Habits {
+    /// Praline's own behaviour.
+    pub const NONE: Self = Self {
+        logged: LoggedHabits {
+            time_goes_back: false,
+            keeps_difficulty: false,
+            pays_no_reward: false,
+            has_hardhats_randomness: false,
+        },
+        names_past_times: false,
+        increase_adds_to_step: false,
+        mines_singly: false,
+        senders_may_have_code: false,
+        creates_without_data: false,
+        pools_underpriced: false,
+        accepts_any_chain_id: false,
+        call_base_fee: CallBaseFee::Checked,
+    };
+}
+
+impl LoggedHabits {
+    #[allow(clippy::trivially_copy_pass_by_ref)] // serde's signature
+    pub(crate) fn is_default(&self) -> bool {
+        *self == Self::default()
+    }
+}

@@ -1,0 +1,212 @@
+//! The habits of Hardhat's network.
+
+use super::{Exchange, Habit, habits};
+use crate::{
+    context::{
+        call::RpcResult,
+        filters::{self, FilterKind},
+    },
+    protocol::{
+        error::RpcError,
+        format::Json,
+        params::{Anything, Number},
+    },
+};
+use alloy::{
+    consensus::Transaction as _,
+    primitives::{Address, Bytes, keccak256},
+};
+use praline_chain::{Rejection, command::Cheat, spec::Hardfork};
+use serde_json::Value;
+
+pub(super) static HABITS: &[Habit] = habits![
+    "eth_sendTransaction" | "eth_sendRawTransaction" => send;
+    "eth_getTransactionByHash" | "eth_getTransactionByBlockHashAndIndex" | "eth_getTransactionByBlockNumberAndIndex"
+        | "eth_getTransactionReceipt" => without_later_fields;
+    "eth_getBlockByNumber" => pending_block;
+    "eth_gasPrice" => gas_price;
+    "eth_newBlockFilter" => new_block_filter;
+    "eth_newFilter" => new_log_filter;
+    "eth_getFilterChanges" | "eth_getFilterLogs" => poll_filter;
+    "evm_setBlockGasLimit" => set_block_gas_limit;
+    "hardhat_metadata" => metadata;
+    "hardhat_reset" => reset;
+];
+
+/// The result of `eth_gasPrice` before London, in wei.
+const LEGACY_GAS_PRICE: u128 = 8_000_000_000;
+
+/// Explains a refused transaction as Hardhat does, which checks the fee fields first.
+async fn send(exchange: Exchange<'_>) -> RpcResult {
+    let error = match exchange.pass().await {
+        Err(error) if !error.is_outage() => error,
+        result => return result,
+    };
+    let chain = exchange.call.backend.local();
+    let fee = |name| exchange.field(name).map(|Number::<u128>(fee)| fee);
+    let message = match (
+        fee("gasPrice"),
+        fee("maxFeePerGas"),
+        fee("maxPriorityFeePerGas"),
+        error.rejection(),
+    ) {
+        (Some(_), Some(_), ..) => "Cannot send both gasPrice and maxFeePerGas params".to_owned(),
+        (Some(_), _, Some(_), _) => "Cannot send both gasPrice and maxPriorityFeePerGas".to_owned(),
+        (_, Some(max_fee), Some(tip), _) if tip > max_fee => {
+            let address = exchange.field("from").unwrap_or_default();
+            return Err(Rejection::TipAboveFeeCap {
+                address,
+                tip,
+                max_fee,
+            }
+            .into());
+        }
+        (.., Some(Rejection::NonceTooLow { next, got })) if !chain.settings().automine => {
+            format!("Nonce too low. Expected nonce to be at least {next} but got {got}.")
+        }
+        (.., Some(Rejection::ExceedsBlockGasLimit))
+            if let Some(gas) = exchange.field::<u64>("gas") =>
+        {
+            let limit = chain.settings().block_gas_limit;
+            format!("Transaction gas limit is {gas} and exceeds block gas limit of {limit}")
+        }
+        (.., Some(Rejection::AlreadyKnown)) => {
+            let place = exchange
+                .field::<Address>("from")
+                .zip(exchange.field("nonce"));
+            let pooled = place
+                .and_then(|(sender, nonce)| Some(*chain.pool().by_nonce(sender, nonce)?.hash()));
+            let hash = pooled.or_else(|| exchange.param::<Bytes>(0).map(keccak256));
+            format!("Known transaction: {}", hash.ok_or(error)?)
+        }
+        _ => return Err(error),
+    };
+    Err(RpcError::server(message))
+}
+
+/// Leaves out the fields of a transaction or a receipt that came after the chain's hardfork.
+async fn without_later_fields(exchange: Exchange<'_>) -> RpcResult {
+    let chain = exchange.call.backend.local();
+    let hardfork = chain.spec().rules(&chain.head().header).fork;
+    if hardfork >= Hardfork::London {
+        return exchange.pass().await;
+    }
+    exchange
+        .edit_result(|result| {
+            if result["type"] == "0x0" {
+                remove(result, "chainId");
+            }
+            if hardfork < Hardfork::Berlin {
+                remove(result, "type");
+            }
+            remove(result, "effectiveGasPrice");
+        })
+        .await
+}
+
+fn remove(object: &mut Value, name: &str) {
+    if let Some(fields) = object.as_object_mut() {
+        fields.remove(name);
+    }
+}
+
+/// Shows the miner of the pending block, but not its PREVRANDAO.
+async fn pending_block(exchange: Exchange<'_>) -> RpcResult {
+    if exchange.param::<String>(0).as_deref() != Some("pending") {
+        return exchange.pass().await;
+    }
+    let miner = exchange.call.chain().await?.settings().coinbase;
+    exchange
+        .edit_result(|block| {
+            block["miner"] = format!("{miner:#x}").into();
+            block["mixHash"] = Value::Null;
+        })
+        .await
+}
+
+async fn gas_price(exchange: Exchange<'_>) -> RpcResult {
+    let chain = exchange.call.chain().await?;
+    if chain.head().header.base_fee_per_gas.is_some() || chain.chosen_gas_price().is_some() {
+        return exchange.pass().await;
+    }
+    Ok(Json::quantity(
+        LEGACY_GAS_PRICE.max(chain.settings().min_gas_price),
+    ))
+}
+
+/// Returns whether other members serve this chain's filters. They could not serve one that begins in the past.
+fn shares_filters(exchange: &Exchange<'_>) -> bool {
+    exchange.call.branch.is_none() && exchange.call.backend.status().members.len() > 1
+}
+
+/// Begins a block filter with the newest block.
+async fn new_block_filter(exchange: Exchange<'_>) -> RpcResult {
+    if shares_filters(&exchange) {
+        return exchange.pass().await;
+    }
+    let call = &exchange.call;
+    let id = call.filters.create(FilterKind::Blocks, &call.caller)?;
+    let chain = call.backend.local();
+    let (hash, number) = (chain.head().hash, chain.head().header.number);
+    if let Err(error) =
+        call.filters
+            .begin_with(&id, Json::data_list([hash]), number..=number, call.group())
+    {
+        call.filters.remove(&id);
+        return Err(error);
+    }
+    Ok(Json::text(&id))
+}
+
+/// Begins a log filter without `fromBlock` with the newest block.
+async fn new_log_filter(mut exchange: Exchange<'_>) -> RpcResult {
+    let has_start = ["fromBlock", "blockHash"]
+        .iter()
+        .any(|name| exchange.field::<Anything>(name).is_some());
+    if !has_start && !shares_filters(&exchange) {
+        exchange.set_field("fromBlock", &Json::text("latest"));
+    }
+    exchange.pass().await
+}
+
+/// Returns `null` for an unknown filter.
+async fn poll_filter(exchange: Exchange<'_>) -> RpcResult {
+    match exchange.pass().await {
+        Err(error) if error == filters::not_found() => Ok(Json::null()),
+        result => result,
+    }
+}
+
+/// Drops the waiting transactions that no longer fit into a block.
+async fn set_block_gas_limit(exchange: Exchange<'_>) -> RpcResult {
+    let result = exchange.pass().await?;
+    let chain = exchange.call.backend.local();
+    let limit = chain.settings().block_gas_limit;
+    let too_large = chain.pool().iter().filter(|waiting| {
+        chain.spec().limits.block_gas_limit && waiting.envelope.gas_limit() > limit
+    });
+    for hash in too_large.map(|waiting| *waiting.hash()).collect::<Vec<_>>() {
+        exchange.call.cheat(Cheat::DropTransaction { hash }).await?;
+    }
+    Ok(result)
+}
+
+/// Leaves out `forkedNetwork` unless the chain is a fork.
+async fn metadata(exchange: Exchange<'_>) -> RpcResult {
+    exchange
+        .edit_result(|metadata| {
+            if metadata["forkedNetwork"].is_null() {
+                remove(metadata, "forkedNetwork");
+            }
+        })
+        .await
+}
+
+/// Gives the new chain a new genesis block, because tests compute deadlines from the newest block's time.
+async fn reset(exchange: Exchange<'_>) -> RpcResult {
+    let (call, result) = (&exchange.call, exchange.pass().await?);
+    if let Some(renewal) = call.backend.local().renewed_genesis(call.backend.now_ms()) {
+        call.write(renewal).await?;
+    }
+    Ok(result)
+}
