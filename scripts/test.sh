@@ -8,7 +8,7 @@
 #   scripts/test.sh --only STEP…    these steps alone, with whatever is built and installed; PRALINE names another program
 #
 #   --weekly    adds the steps of the scheduled workflow: the JavaScript tracers, the site, all of coverage's accuracy, three
-#               more topologies for the clients, older Hardhats, the programs for arm64 and Windows under qemu and Wine,
+#               more topologies for the clients, older Hardhats, the newest clients, the programs for arm64 and Windows under qemu and Wine,
 #               random pauses of nodes, and instruction counts beside the last release
 #   --anvil     adds a run of the clients against anvil, which checks the tests
 #   --list      prints the selected steps instead of running them
@@ -27,11 +27,11 @@ installs='clients-install pip recipes-install npm-install projects-install peers
 builds='tab build old check js-tracer'
 timed='unit kills seeds rust upgrade machines page tabs web3-own arm64 windows pauses instructions'
 shared=('projects-on-one projects-on-three drop-in' clients-on-three clients-on-one clients-on-two-of-three clients-on-anvil npm
-    clients-on-branch clients-on-three-in-one recipes wheel plugin hardhats like measured accuracy month alerts)
+    clients-on-branch clients-on-three-in-one recipes wheel plugin hardhats newest like measured accuracy month alerts)
 # The step `rust` runs all Rust tests, including these selections, so a new test is always in a tier.
 rust_selections='unit kills seeds'
 first_tier="$rust_selections clients-on-three"
-weekly='js-tracer site accuracy hardhats clients-on-one clients-on-two-of-three clients-on-three-in-one arm64 windows pauses instructions'
+weekly='js-tracer site accuracy hardhats newest clients-on-one clients-on-two-of-three clients-on-three-in-one arm64 windows pauses instructions'
 # These run once more after a failure. The client suites on clusters check safety properties throughout, and nextest retries by itself.
 retried='page tabs web3-own projects-on-one drop-in clients-on-one npm recipes wheel plugin hardhats like measured alerts'
 known="$builds $installs $timed ${shared[*]}"
@@ -53,7 +53,7 @@ needs() {
     wheel) echo "$program" ;;
     plugin | hardhats | like) echo "$program projects-install peers-install" ;;
     npm) echo tab build npm-install ;;
-    projects-on-* | drop-in | accuracy) echo "$program projects-install" ;;
+    projects-on-* | drop-in | accuracy | newest) echo "$program projects-install" ;;
     measured | arm64 | windows) echo "$program projects-install pip" ;;
     esac
 }
@@ -63,7 +63,7 @@ prerequisites() {
     case $1 in
     check) echo rust clippy ;;
     npm | wheel) echo rust python ;;
-    pip | lints) echo python ;;
+    pip | lints | newest) echo python ;;
     tab | tabs | build | old | js-tracer | unit | kills | seeds | rust | upgrade | pauses | instructions | arm64 | windows) echo rust ;;
     esac
 }
@@ -136,8 +136,9 @@ perform() {
         ;;
     measured) node tests/projects/alone.mjs measured/test.mjs measured/builds.test.mjs ;;
     plugin) node tests/projects/alone.mjs plugin/test.mjs ;;
-    like) node tests/projects/alone.mjs like/test.mjs like/options.test.mjs like/habits.test.mjs ;;
+    like) node tests/projects/alone.mjs like/test.mjs like/options.test.mjs like/habits.test.mjs like/answers.test.mjs ;;
     hardhats) node tests/projects/install.mjs plugin/versions && node tests/projects/alone.mjs plugin/versions/test.mjs ;;
+    newest) scripts/test_newest.sh ;;
     recipes) node --test tests/recipes/recipes.test.mjs ;;
     month) scripts/bench.sh --month --short ;;
     npm) node tests/npm/run.mjs ;;

@@ -33,7 +33,7 @@ jobs:
           - name: JavaScript tracers
             run: cargo test --locked -p praline-chain -p praline-chain-runs -p praline-rpc --features praline-chain/js-tracer,praline-rpc/js-tracer
           - name: weekly steps
-            run: scripts/test.sh js-tracer site accuracy hardhats clients-on-one clients-on-two-of-three clients-on-three-in-one
+            run: scripts/test.sh js-tracer site accuracy hardhats newest clients-on-one clients-on-two-of-three clients-on-three-in-one
           - name: random pauses
             run: scripts/test.sh pauses
           - name: instruction counts

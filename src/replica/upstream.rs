@@ -123,6 +123,12 @@ pub trait Upstream: Send + Sync + fmt::Debug + 'static {
     /// Returns the scheme and host of the URL, without secrets; `None` without a URL.
     fn host(&self) -> Option<String>;
 
+    /// Returns the whole URL, including a key in it. Only a client that may read private keys may see it.
+    #[doc(hidden)]
+    fn secret_url(&self) -> Option<String> {
+        self.host()
+    }
+
     /// Returns whether this URL is in use.
     fn uses(&self, _url: &str) -> bool {
         false

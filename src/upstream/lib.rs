@@ -345,6 +345,11 @@ impl Upstream for Client {
         Some(endpoints.first()?.url.to_string())
     }
 
+    fn secret_url(&self) -> Option<String> {
+        let endpoints = self.endpoints().ok()?;
+        Some(endpoints.first()?.url.with_secrets())
+    }
+
     fn sends_keys_anywhere(&self) -> bool {
         self.hosts.is_empty() && !self.options.headers.is_empty()
     }

@@ -69,6 +69,21 @@ impl UpstreamUrl {
         format!("{}://{}{}", scheme.name(), self.authority(), self.target)
     }
 
+    /// Returns the URL as the user gave it.
+    pub(crate) fn with_secrets(&self) -> String {
+        let user = self
+            .user
+            .as_ref()
+            .map(|user| format!("{user}@"))
+            .unwrap_or_default();
+        let target = if self.target == "/" { "" } else { &self.target };
+        format!(
+            "{}://{user}{}{target}",
+            self.scheme.name(),
+            self.authority()
+        )
+    }
+
     /// Returns whether requests use a WebSocket.
     pub(crate) fn is_websocket(&self) -> bool {
         matches!(self.scheme, Scheme::Ws | Scheme::Wss)

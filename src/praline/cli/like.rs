@@ -28,14 +28,19 @@ pub(super) fn arguments() -> Vec<OsString> {
     words
 }
 
-/// Returns the output of `--version` with `--like`: that node's line, which tools read, and then ours.
+/// Returns the output of `--version` with `--like`: that node's lines, which tools read, and then ours.
 pub(super) fn version(words: &[OsString]) -> Option<String> {
     words
         .iter()
         .find(|word| *word == "--version" || *word == "-V")?;
     let name = flag_in(words).or_else(|| env::var("PRALINE_LIKE").ok())?;
-    let theirs = personas().find(|persona| persona.name == name)?.version;
-    Some(format!("{theirs}\npraline {}", env!("CARGO_PKG_VERSION")))
+    let theirs = personas().find(|persona| persona.name == name)?;
+    Some(format!(
+        "{}\n{}praline {}",
+        theirs.version,
+        theirs.build_lines,
+        env!("CARGO_PKG_VERSION")
+    ))
 }
 
 /// The keys that rule out random accounts: they set the accounts, or load a chain that funds those of earlier starts.

@@ -76,8 +76,14 @@ fn similar(parent: &Command, word: &str) -> Vec<String> {
     found.collect()
 }
 
-/// Returns a tip for a flag that names a part of the node's URL.
+/// Returns a tip for a flag that only the main command has, or that names a part of the node's URL.
 fn for_flag(command: &Command, flag: &str) -> Option<String> {
+    if command.get_name() == "node" {
+        let (table, key) = flags::key_of(flag)?.split_once('.')?;
+        return Some(format!(
+            "members read this setting from their config file (`--config`): set `{key}` under `[{table}]`"
+        ));
+    }
     let (what, url) = match flag {
         "--port" | "-p" | "--host" | "--node" | "--rpc" | "-r" => ("select a node", "HOST:PORT"),
         "--chain" | "--chains" | "--chain-id" => ("select a chain", "127.0.0.1:8545/chain/NAME"),

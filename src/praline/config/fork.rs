@@ -31,7 +31,7 @@ pub(super) struct ForkSection {
     rules: Option<Hardfork>,
     own_gas_limit: Option<GasLimit>,
     own_network_id: Option<Number>,
-    own_base_fee: Option<Number>,
+    pub(super) own_base_fee: Option<Number>,
     #[serde(deserialize_with = "list")]
     headers: Option<Vec<String>>,
     username: Option<String>,

@@ -88,6 +88,11 @@ fn interpret(
         Some(Err(error)) => return Err(error.to_string()),
         None => as_anvil(&json)?,
     };
+    if json.has_bare_accounts() {
+        source.warnings.push(format!(
+            "`{name}` has no `alloc`, so its accounts are ignored; to load them, wrap the file's content in `{{\"alloc\": …}}`"
+        ));
+    }
     if json.names_op_stack() && !has_family {
         source.warnings.push(format!(
             "`{name}` is a genesis file of the OP Stack, but the chain has Ethereum's rules; `--optimism` gives a new \

@@ -83,11 +83,12 @@ impl Config {
             .is_some_and(|keys| keys.get(key).is_some())
     }
 
-    /// Returns the chain spec for a replica, whose released constructor takes the habits and the rule for shared seconds from there.
+    /// Returns the chain spec for a replica, whose released constructor takes this node's options from there.
     pub(crate) fn replica_rules(&self) -> Arc<ChainSpec> {
         let mut rules = self.rules();
         let local = Arc::make_mut(&mut rules).local_mut();
         (local.shares_seconds, local.habits) = (self.local.shares_seconds, self.local.habits);
+        local.chosen_base_fee = self.local.chosen_base_fee;
         rules
     }
 

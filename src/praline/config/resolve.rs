@@ -53,6 +53,7 @@ pub(super) fn resolve(
     local.genesis_source = resolved.genesis_source;
     local.history = history(&file.storage);
     local.habits = habits(&file, &origins)?;
+    local.chosen_base_fee = chosen_base_fee(&file);
     local.measures = measures(file.measure, &origins)?;
     let server = file.server;
     if server
@@ -95,6 +96,13 @@ pub(super) fn resolve(
         locked_accounts,
         written: Arc::default(),
     })
+}
+
+/// Returns the base fee, unless it is only the default that every generated config repeats. `--base-fee` sets both keys.
+fn chosen_base_fee(file: &File) -> Option<u64> {
+    let of_fork = super::values::number(file.fork.own_base_fee);
+    super::values::number(file.chain.base_fee)
+        .filter(|fee| *fee != super::chain::DEFAULT_BASE_FEE || Some(*fee) == of_fork)
 }
 
 /// Returns the habits of `--like`, with those that have keys of their own.

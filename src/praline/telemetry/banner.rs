@@ -75,6 +75,14 @@ pub struct Banner<'a> {
 }
 
 impl Banner<'_> {
+    /// Returns whether the lines that tools parse have exactly anvil's form.
+    fn is_like_anvil(&self) -> bool {
+        self.config
+            .server
+            .like
+            .is_some_and(|like| like.persona().starts_like_anvil)
+    }
+
     /// Prints all of it in the printer's format.
     pub fn print(&self, printer: &Printer) {
         self.print_with(self.config.chain.local(), &[], printer);
@@ -180,7 +188,8 @@ impl Banner<'_> {
         if style.is_piped() {
             if !fields.is_empty() {
                 section(&mut out, style, "Wallet");
-                write_fields(&mut out, std::mem::take(&mut fields));
+                let width = if self.is_like_anvil() { 18 } else { 16 };
+                write_fields(&mut out, std::mem::take(&mut fields), width);
             }
             self.sections_for_scripts(&mut out, style);
         }
@@ -222,7 +231,7 @@ impl Banner<'_> {
             fields.push(("Config", file.display().to_string()));
         }
         out.push('\n');
-        write_fields(&mut out, fields);
+        write_fields(&mut out, fields, 16);
         out.push('\n');
         if let (true, Some(node)) = (self.config.server.page, self.nodes.first()) {
             let _ = writeln!(
@@ -268,6 +277,30 @@ impl Banner<'_> {
                 ("Genesis Number", genesis.number),
             ]);
         }
+        if let Some((fork, host)) = self.fork.as_ref().filter(|_| self.is_like_anvil()) {
+            let (point, header) = (fork.point(), &fork.base.header);
+            section(out, style, "Fork");
+            let fields = vec![
+                ("Endpoint", host.clone().unwrap_or_default()),
+                ("Block number", point.number.to_string()),
+                ("Block hash", point.hash.to_string()),
+                ("Chain ID", self.chain_id().to_string()),
+            ];
+            write_fields(out, fields, 15);
+            let chosen = &self.config.fork.options.choices;
+            values.extend([
+                (
+                    "Base Fee",
+                    chosen
+                        .base_fee
+                        .or(header.base_fee_per_gas)
+                        .unwrap_or_default(),
+                ),
+                ("Gas Limit", chosen.gas_limit.unwrap_or(header.gas_limit)),
+                ("Genesis Timestamp", header.timestamp),
+                ("Genesis Number", point.number),
+            ]);
+        }
         for (title, value) in values {
             section(out, style, title);
             let _ = writeln!(out, "\n{value}");
@@ -308,7 +341,11 @@ impl Banner<'_> {
             let on_fork = || self.fork.as_ref()?.0.default_dev_balance();
             let balance = funded.map(|account| account.balance).or_else(on_fork);
             let balance = format_ether(balance.unwrap_or(U256::ZERO));
-            let balance = balance.trim_end_matches('0').trim_end_matches('.');
+            let balance = if self.is_like_anvil() {
+                &balance
+            } else {
+                balance.trim_end_matches('0').trim_end_matches('.')
+            };
             let balance = if balance.is_empty() { "0" } else { balance };
             let _ = writeln!(out, "({index}) {} ({balance} ETH)", account.address);
         }
@@ -416,9 +453,9 @@ fn dev_accounts(fork: &Fork) -> Vec<(&'static str, String)> {
     lines
 }
 
-fn write_fields(out: &mut String, fields: Vec<(&str, String)>) {
+fn write_fields(out: &mut String, fields: Vec<(&str, String)>, width: usize) {
     for (title, value) in fields {
-        let _ = writeln!(out, "{:16} {value}", format!("{title}:"));
+        let _ = writeln!(out, "{:width$} {value}", format!("{title}:"));
     }
 }
 

@@ -14,6 +14,7 @@ impl Producer {
             cheat,
             Cheat::SetTime { .. }
                 | Cheat::IncreaseTime { .. }
+                | Cheat::SetBlockGasLimit { .. }
                 | Cheat::SetNextBlockTimestamp { .. }
         ) {
             self.adopt_block_rules(&[]).await;

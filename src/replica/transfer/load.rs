@@ -192,6 +192,10 @@ async fn load_with(backend: &dyn Backend, dump: &Dump, mode: Mode) -> Result<(),
         let mined = mine_to(backend, height).await;
         mined.map_err(|error| interrupted(error, "its accounts"))?;
     }
+    if let Some(write) = backend.local().return_to_chosen_base_fee() {
+        let written = retried(is_start, || backend.write(write.clone())).await;
+        written.map_err(|error| interrupted(error, "its accounts"))?;
+    }
     Ok(())
 }
 

@@ -151,7 +151,9 @@ impl Call {
 
     /// Returns a budget for reading parameters within the caller's limits.
     pub(crate) fn budget(&self) -> Budget<'_> {
-        self.caller.quota.budget()
+        let mut budget = self.caller.quota.budget();
+        budget.accepts_bare_hex = self.node.persona().accepts_bare_hex;
+        budget
     }
 
     /// Returns the quota of the caller's group.

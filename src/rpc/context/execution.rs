@@ -33,6 +33,11 @@ pub(crate) fn with_context<T>(
 ) -> Result<T, RpcError> {
     let chain = view.chain();
     let block_hash = |number: u64| block_hash_in(view, number);
+    // A raised gas limit applies to calls at once, although only the next block carries it.
+    let mut gas_cap = call_gas.cap(chain, header.gas_limit);
+    if header.number == chain.head().header.number {
+        gas_cap = gas_cap.max(call_gas.cap(chain, chain.settings().block_gas_limit));
+    }
     run(&CallContext {
         spec: chain.spec(),
         chain_id: chain.settings().chain_id,
@@ -41,7 +46,7 @@ pub(crate) fn with_context<T>(
         block_hash: &block_hash,
         signatures: &chain.settings().signatures,
         min_gas_price: chain.settings().min_gas_price,
-        gas_cap: call_gas.cap(chain, header.gas_limit),
+        gas_cap,
         cancel: view.cancel_flag(),
     })
 }

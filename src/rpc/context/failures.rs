@@ -95,8 +95,16 @@ pub(crate) fn estimated_call(call: &Call, write: &Write) -> Option<Arc<TracedCal
     let (Write::Unsigned(request) | Write::Permitted { request, .. }) = write else {
         return None;
     };
+    estimate_of(call, request)
+}
+
+/// Does the same for a transaction that is only filled in or signed.
+pub(crate) fn estimate_of(
+    call: &Call,
+    request: &alloy::rpc::types::TransactionRequest,
+) -> Option<Arc<TracedCall>> {
     let traced = || TracedCall {
-        request: (**request).clone(),
+        request: request.clone(),
         ..TracedCall::default()
     };
     (call.node.contracts.may_know() && request.gas.is_none()).then(|| Arc::new(traced()))

@@ -18,7 +18,8 @@ pub(super) fn completed(
     (failure, explanation): (Option<&str>, Option<&str>),
 ) {
     let log = context.request_log();
-    let is_hidden = method.has_secrets && failure.is_some();
+    // Only a failed execution has an explanation, and its message quotes no parameter.
+    let is_hidden = method.has_secrets && failure.is_some() && explanation.is_none();
     let params = if method.has_secrets {
         HIDDEN
     } else {

@@ -264,7 +264,8 @@ impl Method {
     pub(crate) async fn call(&self, call: Call, params: Option<&str>) -> RpcResult {
         let quota = Arc::clone(&call.caller.quota);
         let (running, _lists) = {
-            let budget = quota.budget();
+            let mut budget = quota.budget();
+            budget.accepts_bare_hex = call.node.persona().accepts_bare_hex;
             let params = Params::parse_or_bare(params, self.bare_starts, &budget)?;
             ((self.start)(call, &params)?, quota.reserve_lists(&budget)?)
         };

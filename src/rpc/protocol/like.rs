@@ -79,6 +79,14 @@ pub struct Persona {
     pub(crate) ranks_tips_by_gas_limit: bool,
     /// Whether a call gets all the gas that it names, if its client may also fill any block.
     pub(crate) grants_call_gas: bool,
+    /// Whether addresses, hashes and data may lack their `0x`.
+    pub(crate) accepts_bare_hex: bool,
+    /// Whether a start does what anvil's does: it prints anvil's lines, and gives block 1 the chosen base fee.
+    #[doc(hidden)]
+    pub starts_like_anvil: bool,
+    /// The lines that follow the first one of `--version`. Cannon reads the date to refuse old builds.
+    #[doc(hidden)]
+    pub build_lines: &'static str,
     /// Whether a start does what ganache's does: it locks the accounts on request, mines a block on top of a fork, and
     /// gives an ephemeral chain a network id of its own.
     #[doc(hidden)]
@@ -152,6 +160,9 @@ pub(crate) const OWN: Persona = Persona {
     shortens_log_ranges: false,
     ranks_tips_by_gas_limit: false,
     grants_call_gas: false,
+    accepts_bare_hex: false,
+    starts_like_anvil: false,
+    build_lines: "",
     starts_like_ganache: false,
     habits: Habits::NONE,
 };
@@ -190,10 +201,16 @@ const ANVIL: Persona = Persona {
     shortens_log_ranges: false,
     ranks_tips_by_gas_limit: false,
     grants_call_gas: true,
+    accepts_bare_hex: true,
+    starts_like_anvil: true,
+    build_lines: "Commit SHA: 4072e48705af9d93e3c0f6e29e93b5e9a40caed8\n\
+                  Build Timestamp: 2026-05-08T07:50:55.527285345Z (1778226655)\n\
+                  Build Profile: dist\n",
     starts_like_ganache: false,
     habits: {
         let mut habits = Habits::NONE;
         habits.logged.time_goes_back = true;
+        habits.logged.reverts_gas_limit = true;
         habits.senders_may_have_code = true;
         habits.creates_without_data = true;
         habits
@@ -241,6 +258,9 @@ const GANACHE: Persona = Persona {
     shortens_log_ranges: true,
     ranks_tips_by_gas_limit: false,
     grants_call_gas: true,
+    accepts_bare_hex: false,
+    starts_like_anvil: false,
+    build_lines: "",
     starts_like_ganache: true,
     habits: {
         let mut habits = Habits::NONE;
@@ -300,10 +320,14 @@ const HARDHAT: Persona = Persona {
     shortens_log_ranges: true,
     ranks_tips_by_gas_limit: true,
     grants_call_gas: true,
+    accepts_bare_hex: false,
+    starts_like_anvil: false,
+    build_lines: "",
     starts_like_ganache: false,
     habits: {
         let mut habits = Habits::NONE;
         habits.logged.has_hardhats_randomness = true;
+        habits.logged.reverts_gas_limit = true;
         habits.senders_may_have_code = true;
         habits.pools_underpriced = true;
         habits.call_base_fee = CallBaseFee::Zero;

@@ -515,7 +515,7 @@ async fn block_settings_apply_on_all_nodes() {
         -32602
     );
     let time = same_everywhere(&servers, "anvil_getLastBlockWallTime", json!([])).await;
-    assert!(time.as_u64().unwrap() > 1_500_000_000);
+    assert!(time.as_u64().unwrap() > 1_500_000_000_000);
     servers
         .call(1, "evm_setIntervalMining", json!([0.25]))
         .await;

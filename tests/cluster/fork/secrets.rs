@@ -61,7 +61,6 @@ async fn the_key_of_a_provider_appears_nowhere() {
         node.sum().await;
         let nothing = json!([]);
         for method in [
-            "anvil_nodeInfo",
             "anvil_metadata",
             "hardhat_metadata",
             "anvil_dumpState",
@@ -96,6 +95,28 @@ async fn the_key_of_a_provider_appears_nowhere() {
         .error("anvil_reset", json!([{"forking": {"jsonRpcUrl": bad}}]))
         .await;
     assert!(responses.contains(&proxy.host()));
+    // Only a local program without a token gets the whole URL.
+    let token = node
+        .call(
+            "cluster_createToken",
+            json!([{"name": "ci", "role": "admin"}]),
+        )
+        .await;
+    let bearer = format!("Authorization: Bearer {}", token["token"].as_str().unwrap());
+    for header in [
+        "Accept: */*",
+        "Origin: http://localhost:3000",
+        "X-Forwarded-For: 192.0.2.1",
+        &bearer,
+    ] {
+        let info = node_info(port, header).await;
+        assert!(info.contains(&proxy.host()), "{header}: {info}");
+        assert_eq!(
+            info.contains(CANARY),
+            header == "Accept: */*",
+            "{header}: {info}"
+        );
+    }
     let mut metrics = tokio::net::TcpStream::connect(("127.0.0.1", port))
         .await
         .unwrap();
@@ -169,4 +190,21 @@ async fn a_url_in_the_wrong_place_is_printed_without_its_key() {
         printed.contains("chain_create") && !printed.contains(CANARY),
         "{printed}"
     );
+}
+
+/// Returns the response to `anvil_nodeInfo` with one more HTTP header.
+async fn node_info(port: u16, header: &str) -> String {
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+    let body = r#"{"jsonrpc":"2.0","id":1,"method":"anvil_nodeInfo"}"#;
+    let request = format!(
+        "POST / HTTP/1.0\r\nHost: 127.0.0.1\r\nContent-Type: application/json\r\n{header}\r\nContent-Length: {}\r\n\r\n{body}",
+        body.len()
+    );
+    let mut stream = tokio::net::TcpStream::connect(("127.0.0.1", port))
+        .await
+        .unwrap();
+    stream.write_all(request.as_bytes()).await.unwrap();
+    let mut response = String::new();
+    stream.read_to_string(&mut response).await.unwrap();
+    response
 }

@@ -4,6 +4,7 @@ mod amsterdam;
 mod batches;
 mod cheats;
 mod execution_apis;
+mod frameworks;
 mod habits;
 pub(crate) mod methods;
 mod personas;

@@ -6,18 +6,18 @@ import { setTimeout } from 'node:timers/promises';
 import { foundry, praline, root, start } from '../../clients/lib/serve.mjs';
 
 export const MNEMONIC = `${'test '.repeat(11)}junk`;
-/** @typedef {{url: string, stop(): Promise<unknown>, settle?(): Promise<void>}} Server */
+/** @typedef {{url: string, banner?: string, stop(): Promise<unknown>, settle?(): Promise<void>}} Server */
 
 /** @returns {Promise<Server>} */
 export async function program(command, args) {
   const node = start(command, ['--port', '0', ...args]);
   await node.until(/Listening on \S+\n/g);
-  return { url: `http://${/Listening on (\S+)/.exec(node.output)[1]}`, stop: () => (node.child.kill('SIGKILL'), node.ended) };
+  return { url: `http://${/Listening on (\S+)/.exec(node.output)[1]}`, banner: node.output, stop: () => (node.child.kill('SIGKILL'), node.ended) };
 }
 
 let hre;
 
-/** @type {Record<string, () => Promise<Server>>} */
+/** @type {Record<string, (flags?: string[]) => Promise<Server>>} */
 export const PEERS = {
   // The server of `hardhat node`, without a new process for each chain.
   async hardhat() {
@@ -25,8 +25,8 @@ export const PEERS = {
     const server = await hre.network.createServer({ network: 'node', override: { initialDate: new Date() } }, '127.0.0.1', 0);
     return { url: `http://127.0.0.1:${(await server.listen()).port}`, stop: () => server.close() };
   },
-  async anvil() {
-    const server = await program(foundry('anvil'), []);
+  async anvil(flags = []) {
+    const server = await program(foundry('anvil'), flags);
     // anvil's automine works after the response, and some transactions stay in its pool.
     async function settle() {
       for (let polls = 0; polls < 500; polls++, await setTimeout(2)) {
@@ -43,17 +43,18 @@ export const PEERS = {
   },
 };
 
-const likeness = (/** @type {string} */ name) =>
-  program(praline, ['--like', name, '--mnemonic', MNEMONIC, '--ephemeral', '--no-artifacts', '--write-timeout', '30000']);
+export const likeness = (/** @type {string} */ name, flags = []) =>
+  program(praline, ['--like', name, '--mnemonic', MNEMONIC, '--ephemeral', '--no-artifacts', '--write-timeout', '30000', ...flags]);
 
 /**
  * Runs an action with a real node and its likeness.
  * @template T
  * @param {string} name
  * @param {(servers: Server[]) => Promise<T>} action
+ * @param {string[]} flags for anvil and its likeness
  */
-export async function withPair(name, action) {
-  const starts = [PEERS[name](), likeness(name)];
+export async function withPair(name, action, flags = []) {
+  const starts = [PEERS[name](flags), likeness(name, flags)];
   try {
     return await action(await Promise.all(starts));
   } finally {
@@ -79,3 +80,11 @@ export const requesterOf = (server) => async ({ method, params }) => {
   if (error) throw Object.assign(new Error(error.message), error);
   return result;
 };
+
+/** Returns those of these methods that the real node has. */
+export async function methodsOf(name, methods) {
+  const server = await PEERS[name]();
+  // Too many parameters keep a method from running.
+  const responses = await send(server, ...methods.map((method) => [method, ...Array(9).fill({})])).finally(server.stop);
+  return methods.filter((_, index) => !/not supported|does not exist|method not found/i.test(responses[index].error?.message));
+}

@@ -12,7 +12,7 @@ import { describe, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { root } from '../../clients/lib/serve.mjs';
 import { OF_RESPONSE, compare, endsSequence, shrink } from './compare.mjs';
-import { PEERS, send, withPair } from './nodes.mjs';
+import { PEERS, methodsOf, send, withPair } from './nodes.mjs';
 import { CHEATS, TRANSACTIONS, methodOf, sequenceOf, stories } from './steps.mjs';
 
 const SEEDS = process.env.PRALINE_LIKE_SEEDS?.split('..').map(Number);
@@ -37,14 +37,6 @@ function explains(row, { steps, aspect }) {
 }
 
 const describeDifference = ({ steps, aspect, peer, praline }) => `${steps.join(' ')}: ${aspect} is ${JSON.stringify(peer)}, in Praline ${JSON.stringify(praline)}`;
-
-/** Returns those of these methods that the real node has. */
-async function methodsOf(name, methods) {
-  const server = await PEERS[name]();
-  // Too many parameters keep a method from running.
-  const responses = await send(server, ...methods.map((method) => [method, ...Array(9).fill({})])).finally(server.stop);
-  return methods.filter((_, index) => !/not supported|does not exist|method not found/i.test(responses[index].error?.message));
-}
 
 for (const name of Object.keys(PEERS)) {
   describe(`--like ${name}`, () => {

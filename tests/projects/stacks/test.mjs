@@ -64,10 +64,12 @@ test('a failed call, estimate and transaction print their stack traces, and keep
   const node = await startNode(t, ['--nodes', '1', '--artifacts', artifacts]);
   const call = (await failingCalls(node, artifacts))['inner call'];
   const text = INNER_CALL;
-  const methods = ['eth_call', 'eth_estimateGas', 'eth_sendTransaction'];
+  const methods = ['eth_call', 'eth_estimateGas', 'eth_fillTransaction', 'eth_signTransaction', 'eth_sendTransaction'];
   for (const method of methods) await assert.rejects(node.call(method, call), { code: 3, message: 'execution reverted' });
+  methods.push('eth_createAccessList');
+  assert.match((await node.call('eth_createAccessList', call)).error, /revert/);
   const hash = await node.call('eth_sendTransaction', { ...call, gas: '0x30000' });
-  await node.program.until(new RegExp(text.replace(/[()]/g, '\\$&'), 'g'), 4);
+  await node.program.until(new RegExp(text.replace(/[()]/g, '\\$&'), 'g'), methods.length + 1);
   assert.equal((await node.call('debug_stackTrace', hash)).text, text);
   const listed = await node.call('cluster_failedCalls');
   assert.deepEqual(listed.map((/** @type {any} */ it) => [it.method, it.text]), methods.toReversed().map((method) => [method, text]));

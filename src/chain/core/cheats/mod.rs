@@ -197,6 +197,7 @@ impl Chain {
             version: snapshot.version,
         });
         changes.add_later_facts(&self.state, snapshot.version);
+        self.restore_block_gas_limit(id);
         self.head = snapshot.head;
         self.hashes = snapshot.hashes;
         self.state = state.informed_by(&self.state);
@@ -338,7 +339,7 @@ impl Chain {
             Cheat::SetCoinbase { address } => settings.coinbase = *address,
             Cheat::SetNextBlockBaseFee { base_fee } => settings.next_base_fee = Some(*base_fee),
             Cheat::SetNextPrevRandao { value } => settings.next_prev_randao = Some(*value),
-            Cheat::SetBlockGasLimit { gas_limit } => settings.block_gas_limit = *gas_limit,
+            Cheat::SetBlockGasLimit { gas_limit } => self.set_block_gas_limit(*gas_limit),
             Cheat::SetMinGasPrice { price } => settings.min_gas_price = *price,
             Cheat::SetChainId { chain_id } => settings.chain_id = *chain_id,
             Cheat::SetExtraData { data } => settings.extra_data = data.clone(),

@@ -65,6 +65,9 @@ pub struct Appendix {
     /// The price that a client has put in place of the configured default gas price, in wei.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) default_gas_price: Option<u64>,
+    /// The block gas limits that a cheat has replaced, each after the id of the newest snapshot that was taken with it.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) replaced_gas_limits: Vec<(u64, u64)>,
 }
 
 impl crate::Chain {

@@ -58,6 +58,13 @@ impl GenesisJson {
         }
     }
 
+    /// Returns whether the file lists accounts outside `alloc`, as the output of forge's `vm.dumpState` does.
+    #[doc(hidden)]
+    pub fn has_bare_accounts(&self) -> bool {
+        self.root(true).get("alloc").is_none()
+            && self.0.keys().any(|key| key.parse::<Address>().is_ok())
+    }
+
     /// Returns what anvil's `--init` takes from the file.
     pub fn to_anvil(&self) -> Read<AnvilGenesis> {
         let file = self.root(true);

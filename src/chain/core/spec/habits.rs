@@ -42,6 +42,8 @@ pub struct LoggedHabits {
     pub pays_no_reward: bool,
     /// Whether PREVRANDAO, the beacon root and the nonce of a block are those that Hardhat generates.
     pub has_hardhats_randomness: bool,
+    /// Whether a revert to a snapshot also restores the block gas limit.
+    pub reverts_gas_limit: bool,
 }
 
 /// How calls and estimates treat the base fee.
@@ -65,6 +67,7 @@ impl Habits {
             keeps_difficulty: false,
             pays_no_reward: false,
             has_hardhats_randomness: false,
+            reverts_gas_limit: false,
         },
         names_past_times: false,
         increase_adds_to_step: false,

@@ -21,6 +21,9 @@ pub struct LocalOptions {
     /// The habits of the node that this one imitates.
     #[doc(hidden)]
     pub habits: Habits,
+    /// The base fee that the user has chosen, in wei. It applies again after a dump is loaded.
+    #[doc(hidden)]
+    pub chosen_base_fee: Option<u64>,
 }
 
 /// What a node measures, with the files for the reports at its end. An empty path means no file.

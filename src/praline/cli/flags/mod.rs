@@ -30,6 +30,7 @@ pub(super) use member::{
     AddFlags, ClusterArgs, ConfigFlags, MachineFlags, MemberCommand, MemberFlags, NameFlags,
 };
 pub(super) use proof::{BackupFlags, ReplayFlags, RestoreFlags, VerifyFlags};
+pub(super) use settings::key_of;
 pub(super) use tools::{
     BrowserFlags, ConfigFlag, CoverageFlags, ExportFlags, ForkAction, ForkExportFlags, GasFlags,
     InstancesAction, KeysFlags, PublishFlags, SimFlags, SnapshotAction, StatusFlags, TokenAction,

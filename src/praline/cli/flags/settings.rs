@@ -395,6 +395,15 @@ pub(in crate::cli) fn settings(command: &str, matches: &ArgMatches) -> Result<Se
     Ok(settings)
 }
 
+/// Returns the config key that a flag of the main command sets.
+pub(in crate::cli) fn key_of(flag: &str) -> Option<&'static str> {
+    let mut flags = flags_of("praline");
+    flags
+        .find(|known| known.written.split(' ').any(|word| word == flag))?
+        .sets()
+        .next()
+}
+
 /// Returns the variables of a command's flags.
 #[cfg(test)]
 pub(in crate::cli) fn variables(command: &str) -> impl Iterator<Item = String> {

@@ -41,6 +41,8 @@ fn a_tip_leads_to_what_was_meant() {
         ("compile", "the commands are node, "),
         ("chain rm x", "the commands are create, list, delete"),
         ("fork mainnet", "`praline --fork-url URL`"),
+        ("node --chain-id 2", "set `chain_id` under `[chain]`"),
+        ("node --block-time 2", "under `[mining]`"),
         ("status --port 1", "`--url http://HOST:PORT`"),
         ("fork refresh --chain base", "/chain/NAME`"),
         ("chain create x --chain 5", "'--chain-id'"),

@@ -8,9 +8,9 @@
 //! Signals, the banner and the end of the process are the caller's.
 
 pub(super) mod chains;
-mod ganache;
 pub(super) mod genesis;
 mod identity;
+mod imitation;
 mod initialize;
 mod plan;
 mod policy;
@@ -147,7 +147,7 @@ async fn complete(shared: &Shared, members: &[Member], continues: bool) -> Resul
     };
     let (config, printer, is_alone) = (&shared.config, &shared.printer, shared.root.is_none());
     if !is_alone && !continues {
-        ganache::complete_new_chain(config, member.backend(), printer).await;
+        imitation::complete_new_chain(config, member.backend(), printer).await;
     }
     chains::create(config, member.backend(), is_alone, printer).await
 }

@@ -1,16 +1,15 @@
-//! `anvil_*` and `hardhat_*`: the cheats and node information methods of anvil and Hardhat.
+//! `anvil_*` and `hardhat_*`: the cheats of anvil and Hardhat.
 
 use super::outcome::{flag, unexpected};
 use crate::{
     context::call::{Call, RpcResult},
     methods::{
-        eth::{fees::suggested_price, web3},
         forked::with_facts,
         table::{Method, methods},
     },
     protocol::{
         error::RpcError,
-        format::{Json, write_data},
+        format::Json,
         like::Results,
         params::{Number, Slot, Word},
     },
@@ -19,7 +18,6 @@ use alloy::primitives::{Address, B256, Bytes, U256};
 use praline_chain::{
     Chain,
     command::{Cheat, Outcome},
-    spec::Order,
     view::View,
 };
 use std::sync::Arc;
@@ -50,8 +48,6 @@ pub(super) const METHODS: &[Method] = methods![
     read "anvil_getIntervalMining" => interval_mining;
     read "anvil_getGenesisTime" => genesis_time;
     read "anvil_getLastBlockWallTime" => last_block_wall_time;
-    read "anvil_nodeInfo" => node_info;
-    read "anvil_metadata" | "hardhat_metadata" => metadata;
 ];
 
 impl Call {
@@ -308,93 +304,12 @@ async fn interval_mining(chain: Arc<Chain>) -> RpcResult {
     })
 }
 
-/// Returns the wall-clock time of the latest block in Unix seconds, or 0 if this chain did not build it.
+/// Returns the wall-clock time of the latest block in Unix milliseconds, or 0 if this chain did not build it.
 async fn last_block_wall_time(chain: Arc<Chain>) -> RpcResult {
-    Ok(Json::number(chain.head().built_at_ms / 1000))
+    Ok(Json::number(chain.head().built_at_ms))
 }
 
 /// Returns Unix seconds as a JSON number.
 async fn genesis_time(chain: Arc<Chain>) -> RpcResult {
     Ok(Json::number(chain.spec().genesis.timestamp))
-}
-
-async fn node_info(call: Call) -> RpcResult {
-    let chain = call.chain().await?;
-    let head = chain.head();
-    Ok(Json::object(|o| {
-        o.quantity("currentBlockNumber", head.header.number);
-        o.number("currentBlockTimestamp", head.header.timestamp);
-        o.data("currentBlockHash", head.hash);
-        let next = chain.next_rules(head.header.timestamp.saturating_add(1));
-        o.text("hardFork", next.fork.name());
-        o.text(
-            "transactionOrder",
-            match chain.spec().order {
-                Order::Fees => "fees",
-                Order::Fifo => "fifo",
-            },
-        );
-        o.object("environment", |o| {
-            o.quantity("baseFee", chain.next_base_fee());
-            o.number("chainId", chain.settings().chain_id);
-            o.quantity("gasLimit", chain.settings().block_gas_limit);
-            o.quantity("gasPrice", suggested_price(&chain, call.node.persona()));
-        });
-        o.object("forkConfig", |o| {
-            let upstream = call.backend.upstream().filter(|_| chain.fork().is_some());
-            match upstream.as_ref().and_then(|upstream| upstream.host()) {
-                Some(host) => o.text("forkUrl", &host),
-                None => o.null("forkUrl"),
-            }
-            match chain.fork() {
-                Some(fork) => o.number("forkBlockNumber", fork.point().number),
-                None => o.null("forkBlockNumber"),
-            }
-            match upstream {
-                Some(upstream) => {
-                    o.number("forkRetryBackoff", upstream.retry_backoff().as_millis());
-                }
-                None => o.null("forkRetryBackoff"),
-            }
-        });
-    }))
-}
-
-/// Identifies a chain's history. Hardhat Ignition discards its journal when the id changes.
-fn instance_id(call: &Call, chain: &Chain) -> B256 {
-    let cluster = call.backend.cluster_id().unwrap_or_default();
-    chain.instance_id(cluster, call.branch_started.as_nanos())
-}
-
-/// Returns the union of anvil's and Hardhat's metadata fields.
-async fn metadata(call: Call) -> RpcResult {
-    let chain = call.chain().await?;
-    let head = chain.head();
-    Ok(Json::object(|o| {
-        o.text("clientVersion", &web3::version(&call));
-        o.text("clientSemver", env!("CARGO_PKG_VERSION"));
-        o.null("clientCommitSha");
-        o.number("chainId", chain.settings().chain_id);
-        o.data("instanceId", instance_id(&call, &chain));
-        o.number("latestBlockNumber", head.header.number);
-        o.data("latestBlockHash", head.hash);
-        match chain.fork() {
-            Some(fork) => o.object("forkedNetwork", |o| {
-                let point = fork.point();
-                o.number("chainId", fork.base.chain_id);
-                o.number("forkBlockNumber", point.number);
-                o.data("forkBlockHash", point.hash);
-            }),
-            None => o.null("forkedNetwork"),
-        }
-        o.object("snapshots", |o| {
-            for (id, number, hash) in chain.live_snapshots() {
-                let id = id - call.node.persona().snapshot_id_shift;
-                o.list(&format!("0x{id:x}"), |list| {
-                    list.next().extend_from_slice(number.to_string().as_bytes());
-                    write_data(list.next(), hash.as_slice());
-                });
-            }
-        });
-    }))
 }

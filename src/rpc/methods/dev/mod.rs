@@ -5,6 +5,7 @@ mod blobs;
 mod dump;
 mod erc20;
 mod evm;
+pub(crate) mod info;
 mod mocks;
 pub(crate) mod outcome;
 mod refresh;
@@ -20,6 +21,7 @@ pub(super) static TABLES: &[&[Method]] = &[
     dump::METHODS,
     erc20::METHODS,
     evm::METHODS,
+    info::METHODS,
     mocks::METHODS,
     rewind::METHODS,
     snapshots::METHODS,

@@ -206,15 +206,39 @@ async fn create_access_list(
     state: Option<StateOverride>,
     _block: CallBlock,
 ) -> RpcResult {
-    run_at(&call, id.unwrap_or_default(), request.gas, move |context| {
-        let (list, gas, error) = call::create_access_list(context, &request, state.as_ref())?;
-        Ok(Json::object(|o| {
-            access_list(o.key("accessList"), &list);
-            if let Some(error) = &error {
-                o.text("error", error);
-            }
-            o.quantity("gasUsed", gas);
-        }))
+    let (id, asked) = (
+        id.unwrap_or_default(),
+        Arc::new(TracedCall {
+            request,
+            state,
+            block: None,
+        }),
+    );
+    let listed = Arc::clone(&asked);
+    let (list, gas, failure) = run_at(&call, id, asked.request.gas, move |context| {
+        Ok(call::create_access_list(
+            context,
+            &listed.request,
+            listed.state.as_ref(),
+        )?)
     })
-    .await
+    .await?;
+    // The failure is only a text here, and a report needs its data.
+    if failure.is_some()
+        && call.node.contracts.may_know()
+        && let Err(error) = run_call(&call, Arc::clone(&asked), id).await
+    {
+        // The log explains only errors, and this request succeeds.
+        let error = report_call(&call, asked, id, error).await;
+        if let Some((narrator, text)) = call.printer().narrator.as_ref().zip(error.explanation()) {
+            narrator.explained(call.method, "[…]", error.message(), &text);
+        }
+    }
+    Ok(Json::object(|o| {
+        access_list(o.key("accessList"), &list);
+        if let Some(failure) = &failure {
+            o.text("error", failure);
+        }
+        o.quantity("gasUsed", gas);
+    }))
 }

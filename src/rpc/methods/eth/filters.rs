@@ -1,5 +1,6 @@
 //! Logs and filters.
 
+use super::whole_transactions::{self, marked, unmarked};
 use crate::{
     context::{
         Context,
@@ -78,13 +79,17 @@ async fn find_own(call: Call, view: View, criteria: FilterCriteria) -> RpcResult
 
 /// Creates a filter. It reads the chain first, so that the filter gets no events of writes acknowledged earlier.
 async fn create(call: &Call, kind: FilterKind) -> RpcResult {
+    Ok(Json::text(&id_of_new(call, kind).await?))
+}
+
+async fn id_of_new(call: &Call, kind: FilterKind) -> Result<String, RpcError> {
     call.chain().await?;
     if let Some(peers) = peers(call)
         && let Some(id) = Box::pin(shared::create(call, peers, &kind)).await?
     {
-        return Ok(Json::text(&id));
+        return Ok(id);
     }
-    Ok(Json::text(&call.filters.create(kind, &call.caller)?))
+    call.filters.create(kind, &call.caller)
 }
 
 /// Returns the members with which a chain shares its filters.
@@ -153,14 +158,28 @@ async fn new_block_filter(call: Call) -> RpcResult {
     create(&call, FilterKind::Blocks).await
 }
 
-/// Creates a filter for pending transactions. geth accepts a flag for full transactions here, which client libraries do
-/// not send.
-async fn new_transaction_filter(call: Call, _full: Option<Anything>) -> RpcResult {
-    create(&call, FilterKind::Transactions).await
+/// Creates a filter for pending transactions. With `true`, it returns whole transactions instead of hashes.
+async fn new_transaction_filter(call: Call, full: Option<Anything>) -> RpcResult {
+    let id = id_of_new(&call, FilterKind::Transactions).await?;
+    let is_full = full.is_some_and(|Anything(text)| text == "true");
+    Ok(Json::text(&if is_full { marked(&id) } else { id }))
 }
 
 /// Returns the changes since the last poll, including those of all writes acknowledged before this call.
 async fn filter_changes(call: Call, id: String) -> RpcResult {
+    let Some(id) = unmarked(&id) else {
+        return stored_changes(call, id).await;
+    };
+    let hashes = stored_changes(call.clone(), id.clone()).await?;
+    let transactions = whole_transactions::of_hashes(&call, &hashes).await;
+    if transactions.is_err() {
+        // The hashes are read, and a filter must have no gap.
+        uninstall_filter(call, id).await?;
+    }
+    transactions
+}
+
+async fn stored_changes(call: Call, id: String) -> RpcResult {
     let chain = call.chain().await?;
     if let Some(peers) = peers_of(&call, &id) {
         let lag = call
@@ -183,6 +202,7 @@ pub(crate) async fn remove_drained_filter(context: &Context, request: &Request<'
         && let Ok(params) = serde_json::from_str::<Vec<Option<String>>>(params)
         && let Some(Some(id)) = params.first()
     {
+        let id = &unmarked(id).unwrap_or_else(|| id.clone());
         if let Some(peers) = peers_of(context, id) {
             drop(shared::remove(context, peers, id.clone()).await);
         }
@@ -200,6 +220,7 @@ async fn filter_logs(call: Call, id: String) -> RpcResult {
 }
 
 async fn uninstall_filter(call: Call, id: String) -> RpcResult {
+    let id = unmarked(&id).unwrap_or(id);
     if let Some(peers) = peers_of(&call, &id) {
         call.chain().await?;
         return Ok(Json::bool(

@@ -20,6 +20,7 @@ pub(crate) mod transactions;
 mod txpool;
 pub(crate) mod waiting;
 pub(crate) mod web3;
+mod whole_transactions;
 
 use super::table::Method;
 

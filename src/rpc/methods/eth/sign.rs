@@ -5,6 +5,7 @@ use crate::{
     context::{
         call::{Call, RpcResult},
         execution::at,
+        failures,
     },
     methods::table::{Method, methods},
     protocol::{
@@ -128,8 +129,14 @@ async fn complete(
     let persona = call.node.persona();
     // A signed transaction may be meant for a later time.
     let checks_value = !persona.estimates_unfunded && call.method == "eth_fillTransaction";
-    call.run_on_view(move |view| complete_at(view, request, call_gas, persona, checks_value))
-        .await
+    let estimated = failures::estimate_of(call, &request);
+    let work = move |view: &View| complete_at(view, request, call_gas, persona, checks_value);
+    match (call.run_on_view(work).await, estimated) {
+        (Err(error), Some(asked)) => {
+            Err(failures::report_call(call, asked, BlockId::pending(), error).await)
+        }
+        (completed, _) => completed,
+    }
 }
 
 fn complete_at(

@@ -411,7 +411,7 @@ fn waiting(tx: &SignedTransaction) -> Json {
     Json::build(|out| format::transaction(out, tx, None, None))
 }
 
-async fn by_hash(view: View, hash: B256) -> RpcResult {
+pub(super) async fn by_hash(view: View, hash: B256) -> RpcResult {
     if let Some((block, index)) = view.transaction(hash)? {
         return Ok(mined(&block, index, false));
     }

@@ -97,6 +97,15 @@ impl<'a> Exchange<'a> {
         ))
     }
 
+    /// Runs another of Praline's methods with the same parameters.
+    pub(super) async fn pass_to(&self, name: &'static str) -> RpcResult {
+        let method = crate::methods::all().find(|method| method.names.contains(&name));
+        let mut other = self.clone();
+        other.method = method.ok_or_else(|| RpcError::method_not_found(name))?;
+        other.call.method = name;
+        other.pass().await
+    }
+
     /// Runs Praline's own method, and changes its result unless that is `null`.
     pub(super) async fn edit_result(&self, edit: impl FnOnce(&mut Value)) -> RpcResult {
         let result = serde_json::from_slice(self.pass().await?.as_bytes());

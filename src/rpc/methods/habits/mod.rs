@@ -3,6 +3,7 @@
 //! A *habit* stands around a method. It can change the parameters, the result or the error, or answer by itself. The
 //! method's permission is checked before, so a habit must not do what needs a higher one.
 
+mod anvil;
 mod exchange;
 mod ganache;
 mod hardhat;
@@ -34,14 +35,10 @@ struct Habit {
     run: fn(Exchange<'_>) -> BoxFuture<'_, RpcResult>,
 }
 
-static OF_ANVIL: &[Habit] = habits![
-    "eth_signTransaction" => ganache::signed_bytes;
-];
-
 fn habits_of(persona: &Persona) -> &'static [Habit] {
     match persona.results {
         Results::ByName => &[],
-        Results::Anvil => OF_ANVIL,
+        Results::Anvil => anvil::HABITS,
         Results::Ganache => ganache::HABITS,
         Results::Hardhat => hardhat::HABITS,
     }
@@ -49,10 +46,10 @@ fn habits_of(persona: &Persona) -> &'static [Habit] {
 
 /// Returns the result of a method that always has the same one in the imitated node.
 pub(crate) fn constant(persona: &Persona, name: &str) -> Option<Json> {
-    let table = if persona.results == Results::Ganache {
-        ganache::CONSTANTS
-    } else {
-        &[]
+    let table = match persona.results {
+        Results::Anvil => anvil::CONSTANTS,
+        Results::Ganache => ganache::CONSTANTS,
+        Results::ByName | Results::Hardhat => &[],
     };
     let (_, result) = table.iter().find(|(names, _)| names.contains(&name))?;
     Some(Json::raw(*result))

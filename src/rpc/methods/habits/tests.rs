@@ -19,9 +19,13 @@ fn each_row_names_methods_that_exist_and_no_method_has_two_habits() {
             );
         }
     }
-    let wordings = [ErrorProfile::Ganache, ErrorProfile::Hardhat]
-        .into_iter()
-        .flat_map(wording::of);
+    let wordings = [
+        ErrorProfile::Anvil,
+        ErrorProfile::Ganache,
+        ErrorProfile::Hardhat,
+    ]
+    .into_iter()
+    .flat_map(wording::of);
     for name in wordings.flat_map(|(names, ..)| *names) {
         assert!(known.contains(name), "{name}");
     }

@@ -4,7 +4,8 @@
 use super::Exchange;
 use crate::protocol::error::{ErrorProfile, RpcError};
 use jsonrpsee::types::error::{
-    CALL_EXECUTION_FAILED_CODE as INPUT, INVALID_PARAMS_CODE as PARAMS, PARSE_ERROR_CODE as PLAIN,
+    CALL_EXECUTION_FAILED_CODE as INPUT, INTERNAL_ERROR_CODE as INTERNAL,
+    INVALID_PARAMS_CODE as PARAMS, PARSE_ERROR_CODE as PLAIN,
 };
 
 /// The methods (none stands for all), the beginning of Praline's message, and the other node's code and message.
@@ -31,6 +32,19 @@ const TIME_CHEATS: &[&str] = &["evm_increaseTime", "evm_mine", "evm_setNextBlock
 
 const NO_FEE_MARKET: &str = "EIP-1559 style fee params (maxFeePerGas or maxPriorityFeePerGas) received but they are not supported by the current hardfork.";
 const NO_ACCESS_LISTS: &str = "Access list received but is not supported by the current hardfork.";
+
+const UNKNOWN_BLOCK: &str = "block {} not found";
+const OUT_OF_RANGE: &str = "BlockOutOfRangeError: block height is {head} but requested was {block}";
+const NOT_FOUND: i32 = -32001;
+
+#[rustfmt::skip]
+const OF_ANVIL: &[Wording] = &[
+    (&["debug_traceBlockByNumber", "debug_traceBlockByHash", "debug_getRawHeader", "debug_getRawBlock"], UNKNOWN_BLOCK, NOT_FOUND, "Resource not found"),
+    (&["ots_getBlockDetails", "ots_getBlockDetailsByHash"], "header not found", NOT_FOUND, "Resource not found"),
+    (&["ots_getInternalOperations"], "transaction not found", INTERNAL, "Required data unavailable"),
+    (&["debug_traceCall"], UNKNOWN_BLOCK, PARAMS, OUT_OF_RANGE),
+    (&[], "header not found", PARAMS, OUT_OF_RANGE),
+];
 
 #[rustfmt::skip]
 const OF_HARDHAT: &[Wording] = &[
@@ -75,10 +89,16 @@ const QUOTED_BYTES_MAX: usize = 200;
 
 pub(super) fn of(profile: ErrorProfile) -> &'static [Wording] {
     match profile {
-        ErrorProfile::Geth | ErrorProfile::Anvil => &[],
+        ErrorProfile::Geth => &[],
+        ErrorProfile::Anvil => OF_ANVIL,
         ErrorProfile::Ganache => OF_GANACHE,
         ErrorProfile::Hardhat => OF_HARDHAT,
     }
+}
+
+/// Returns whether a method of traces has not found its block.
+pub(super) fn is_unknown_block(error: &RpcError) -> bool {
+    captures(UNKNOWN_BLOCK, error.message()).is_some()
 }
 
 /// Applies the first wording that fits an error.
@@ -129,7 +149,12 @@ fn variable(name: &str, exchange: &Exchange<'_>) -> Option<String> {
     Some(match name {
         "first" => quoted(0)?,
         "second" => quoted(1)?,
-        "block" => exchange.param::<u64>(1)?.to_string(),
+        "block" => {
+            let mut parameters = exchange.method.parameters.iter();
+            let index =
+                parameters.position(|parameter| (parameter.type_name)().contains("BlockId"));
+            exchange.param::<u64>(index.unwrap_or(1))?.to_string()
+        }
         "head" => exchange
             .call
             .backend

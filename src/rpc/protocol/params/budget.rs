@@ -20,6 +20,8 @@ pub(crate) struct Budget<'a> {
     limits: &'a Limits,
     group: Group,
     list_bytes: AtomicUsize,
+    /// Whether addresses, hashes and data may lack their `0x`.
+    pub(crate) accepts_bare_hex: bool,
 }
 
 impl<'a> Budget<'a> {
@@ -28,6 +30,7 @@ impl<'a> Budget<'a> {
             limits,
             group,
             list_bytes: AtomicUsize::new(0),
+            accepts_bare_hex: false,
         }
     }
 

@@ -239,12 +239,18 @@ impl Argument for String {
     }
 }
 
+/// Returns the text of a string without its `0x`.
+fn hex_digits<'t>(text: &'t str, json: Input<'_>) -> Result<&'t str, String> {
+    let digits = text.strip_prefix("0x").or_else(|| text.strip_prefix("0X"));
+    digits
+        .or(json.budget.accepts_bare_hex.then_some(text))
+        .ok_or_else(|| "hex string without 0x prefix".to_owned())
+}
+
 /// Reads exactly `N` bytes.
-fn fixed<const N: usize>(json: &str, what: &str) -> Result<[u8; N], String> {
-    let text = expect_string(json, what)?;
-    let Some(digits) = text.strip_prefix("0x").or_else(|| text.strip_prefix("0X")) else {
-        return Err("hex string without 0x prefix".to_owned());
-    };
+fn fixed<const N: usize>(json: Input<'_>, what: &str) -> Result<[u8; N], String> {
+    let text = expect_string(json.text, what)?;
+    let digits = hex_digits(&text, json)?;
     let mut bytes = [0; N];
     if digits.len() == 2 * N && hex::decode_to_slice(digits, &mut bytes).is_ok() {
         return Ok(bytes);
@@ -261,13 +267,13 @@ fn fixed<const N: usize>(json: &str, what: &str) -> Result<[u8; N], String> {
 
 impl Argument for Address {
     fn read(json: Input<'_>) -> Result<Self, String> {
-        fixed(json.text, "an address").map(Self::new)
+        fixed(json, "an address").map(Self::new)
     }
 }
 
 impl Argument for B256 {
     fn read(json: Input<'_>) -> Result<Self, String> {
-        fixed(json.text, "a 32-byte hash").map(Self::new)
+        fixed(json, "a 32-byte hash").map(Self::new)
     }
 }
 
@@ -277,9 +283,7 @@ impl Argument for Bytes {
         if text.is_empty() {
             return Ok(Self::new());
         }
-        let Some(digits) = text.strip_prefix("0x").or_else(|| text.strip_prefix("0X")) else {
-            return Err("hex string without 0x prefix".to_owned());
-        };
+        let digits = hex_digits(&text, json)?;
         if digits.len() % 2 == 1 {
             return Err("hex string of odd length".to_owned());
         }

@@ -1,0 +1,60 @@
+//! Completes a new chain as the imitated node does at its start.
+
+use super::settings::write_with_retry;
+use crate::{config::Config, telemetry::Printer};
+use praline_chain::{
+    Chain,
+    command::{Cheat, Write},
+};
+use praline_replica::api::Backend;
+use praline_rpc::Like;
+
+pub(super) async fn complete_new_chain(config: &Config, backend: &dyn Backend, printer: &Printer) {
+    let (persona, chain) = (config.server.like.map(Like::persona), backend.local());
+    let mut writes = Vec::new();
+    if persona.is_some_and(|persona| persona.starts_like_ganache) {
+        writes = writes_of_ganache(config, &chain);
+    } else if !config.locked_accounts.is_empty() {
+        printer.warning("`--lock` changes nothing without `--like ganache`; personal_lockAccount locks an account, on all nodes");
+    }
+    if persona.is_some_and(|persona| persona.starts_like_anvil) {
+        writes.extend(chain.return_to_chosen_base_fee());
+    }
+    for write in writes {
+        if let Err(error) = write_with_retry(backend, write).await {
+            printer.warning(&format!(
+                "the chain does not begin as that of the imitated node would: {error}"
+            ));
+        }
+    }
+}
+
+/// Returns the writes that lock the accounts on request, and mine a block on top of a fork.
+fn writes_of_ganache(config: &Config, chain: &Chain) -> Vec<Write> {
+    let spec = &config.chain;
+    let locked = config
+        .locked_accounts
+        .iter()
+        .filter_map(|index| spec.accounts.get(*index));
+    let mut writes: Vec<_> = locked
+        .map(|account| {
+            Write::Cheat(Cheat::LockAccount {
+                address: account.address,
+            })
+        })
+        .collect();
+    if chain
+        .fork()
+        .is_some_and(|fork| fork.point().number == chain.head().header.number)
+    {
+        writes.push(Write::Mine {
+            count: 1,
+            interval_seconds: None,
+            timestamp: spec
+                .dev
+                .clock_from_genesis
+                .then_some(spec.genesis.timestamp),
+        });
+    }
+    writes
+}
