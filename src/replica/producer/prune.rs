@@ -73,8 +73,8 @@ impl Producer {
         }
         (last.hash, last.number, last.keep) = (head.hash, head.header.number, keep);
         last.next_ms = now_ms.saturating_add(CHECK_INTERVAL_MS);
-        let keep = self.before_jumps(keep, now_ms);
-        if self.due_pruning(keep).is_some() && !self.prune(keep).await {
+        let held = self.before_jumps(keep, now_ms);
+        if self.due_pruning(held).is_some() && !self.prune(keep).await {
             self.pruning.hash = B256::ZERO;
         }
     }
@@ -149,7 +149,9 @@ impl Producer {
             if !self.may_clean_up().await {
                 return false;
             }
-            let Some(extension) = self.due_pruning(keep) else {
+            // The wait above may have applied a block whose time jumps.
+            let held = self.before_jumps(keep, self.environment.monotonic_ms());
+            let Some(extension) = self.due_pruning(held) else {
                 break;
             };
             if !self.clean_up(extension).await {
