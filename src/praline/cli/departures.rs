@@ -33,6 +33,7 @@ impl Kind {
 pub(super) struct Departures {
     parent: Option<Header>,
     shared_seconds: Kind,
+    set_back: Kind,
     zero_base_fees: Kind,
     above_gas_cap: Kind,
 }
@@ -48,6 +49,9 @@ impl Departures {
         if let Some((parent, header)) = self.parent.as_ref().zip(header.as_ref()) {
             if header.timestamp == parent.timestamp {
                 self.shared_seconds.add(header.number);
+            }
+            if header.timestamp < parent.timestamp {
+                self.set_back.add(header.number);
             }
             let are_free = [parent, header].map(|header| header.base_fee_per_gas) == [Some(0); 2];
             if are_free && parent.gas_used > parent.gas_limit / 2 {
@@ -73,7 +77,11 @@ impl Departures {
         );
         let above = format!("has a transaction with more than {MAX_TX_GAS_LIMIT_OSAKA} gas");
         let gas = self.above_gas_cap.warning(&above, ALL_REFUSE);
-        times.into_iter().chain(fees).chain(gas)
+        let set_back = self.set_back.warning(
+            "is older than its parent",
+            "no client imports such blocks, nor does Praline; a dump keeps them",
+        );
+        [times, set_back, fees, gas].into_iter().flatten()
     }
 }
 

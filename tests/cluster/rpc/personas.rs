@@ -237,3 +237,18 @@ async fn like_hardhat_an_old_hardfork_has_its_fields_prices_and_errors() {
         .await;
     assert!(quantity(&left) > 999_000_000);
 }
+
+#[tokio::test]
+async fn an_export_warns_about_a_block_that_is_older_than_its_parent() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut node = Running::start(dir.path(), 1, &["--like=anvil"]).await;
+    assert_eq!(node.ask("evm_setTime", json!([1_600_000_000])).await, 0);
+    node.ask("evm_mine", json!([])).await;
+    let url = format!("--url=http://127.0.0.1:{}", node.port);
+    let export = crate::harness::run(dir.path(), ["export", "chain.rlp", &url]).await;
+    let printed = export.stdout + &export.stderr;
+    assert!(
+        printed.contains("block 1 is older than its parent"),
+        "{printed}"
+    );
+}

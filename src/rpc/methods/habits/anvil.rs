@@ -14,6 +14,7 @@ pub(super) static HABITS: &[Habit] = habits![
     "eth_getBlockByNumber" | "eth_getHeaderByNumber" => pending_block;
     "eth_signTransaction" => sign;
     "eth_simulateV1" => simulate;
+    "evm_setTime" | "anvil_setTime" => set_time;
     "ots_getTransactionError" | "debug_codeByHash" => |exchange| unless_unknown(exchange, "\"0x\"");
     "tenderly_setBalance" | "tenderly_addBalance" => without_result;
     "trace_block" | "trace_transaction" | "trace_replayBlockTransactions" | "ots_traceTransaction" => |exchange| unless_unknown(exchange, "[]");
@@ -114,6 +115,16 @@ async fn simulate(exchange: Exchange<'_>) -> RpcResult {
         }
     };
     exchange.edit_result(copy_reverts).await
+}
+
+/// Returns 0 instead of a negative number, which alloy could not read.
+async fn set_time(exchange: Exchange<'_>) -> RpcResult {
+    let change = exchange.pass().await?;
+    Ok(if change.as_bytes().starts_with(b"-") {
+        Json::number(0)
+    } else {
+        change
+    })
 }
 
 async fn without_result(exchange: Exchange<'_>) -> RpcResult {
