@@ -3,7 +3,8 @@
 //! *Invariants.* Requests with the same `Idempotency-Key` and the same calls have one effect. A request gets the status that
 //! asks for a repetition only if that cannot double an effect.
 
-use alloy::primitives::{B256, Keccak256};
+use alloy::primitives::{B256, Keccak256, map::B256Map};
+use parking_lot::Mutex;
 use praline_types::RequestId;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
 
@@ -11,6 +12,8 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
 #[derive(Debug, Default)]
 pub(crate) struct Attempt {
     key: Option<Vec<u8>>,
+    /// How often the request has made each call so far.
+    calls: Mutex<B256Map<u64>>,
     is_turned_away: AtomicBool,
     may_have_effect: AtomicBool,
 }
@@ -26,8 +29,20 @@ impl Attempt {
     /// Returns the key of one of its calls, by the call's id, method and parameters.
     pub(crate) fn key_of(&self, call: [&str; 3]) -> Option<CallKey> {
         let key = self.key.as_deref()?;
+        let first = hash(call.map(str::as_bytes).into_iter().chain([key]));
+        // A batch may have equal calls, and each has its own effect. The first one keeps the key that older members give it.
+        let earlier = *self
+            .calls
+            .lock()
+            .entry(first)
+            .and_modify(|count| *count += 1)
+            .or_default();
         Some(CallKey {
-            hash: hash(call.map(str::as_bytes).into_iter().chain([key])),
+            hash: if earlier == 0 {
+                first
+            } else {
+                hash([&first[..], &earlier.to_be_bytes()])
+            },
             writes: AtomicU32::new(0),
         })
     }

@@ -245,6 +245,25 @@ async fn a_request_that_is_repeated_with_its_key_has_one_effect() {
 }
 
 #[tokio::test]
+async fn each_of_the_equal_calls_in_a_repeated_batch_has_one_effect() {
+    let cluster = start("", &[]).await;
+    let batch = format!("[{0},{0},{0}]", request("eth_sendTransaction", &logging()));
+    let mut first = None;
+    for node in &cluster.nodes {
+        let response = http(node, "/", "Idempotency-Key: one\r\n", &batch).await;
+        assert_eq!(*first.get_or_insert_with(|| response.clone()), response);
+        assert_eq!(
+            node.ask(
+                "eth_getTransactionCount",
+                json!([logging()[0]["from"], "latest"])
+            )
+            .await,
+            "0x3"
+        );
+    }
+}
+
+#[tokio::test]
 async fn a_member_that_is_cut_off_says_so_and_the_election_closes_nothing() {
     let mut cluster = start("", &["--allow-faults"]).await;
     let leader = cluster.leader().await;
