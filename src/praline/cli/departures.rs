@@ -34,6 +34,7 @@ pub(super) struct Departures {
     parent: Option<Header>,
     shared_seconds: Kind,
     set_back: Kind,
+    first_base_fee: Kind,
     zero_base_fees: Kind,
     above_gas_cap: Kind,
 }
@@ -52,6 +53,13 @@ impl Departures {
             }
             if header.timestamp < parent.timestamp {
                 self.set_back.add(header.number);
+            }
+            // After an empty block, EIP-1559 takes an eighth off, rounded down.
+            if parent.number == 0
+                && parent.base_fee_per_gas >= Some(8)
+                && header.base_fee_per_gas == parent.base_fee_per_gas
+            {
+                self.first_base_fee.add(header.number);
             }
             let are_free = [parent, header].map(|header| header.base_fee_per_gas) == [Some(0); 2];
             if are_free && parent.gas_used > parent.gas_limit / 2 {
@@ -81,7 +89,13 @@ impl Departures {
             "is older than its parent",
             "no client imports such blocks, nor does Praline; a dump keeps them",
         );
-        [times, set_back, fees, gas].into_iter().flatten()
+        let first_fee = self.first_base_fee.warning(
+            "keeps the genesis block's base fee, as in anvil",
+            OTHERS_REFUSE,
+        );
+        [times, set_back, first_fee, fees, gas]
+            .into_iter()
+            .flatten()
     }
 }
 

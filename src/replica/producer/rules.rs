@@ -30,7 +30,10 @@ impl Producer {
         let wanted = chain.wanted_block_rules(imported);
         let rules =
             (wanted != chain.appendix().block_rules).then_some(Extension::SetBlockRules(wanted));
-        for extension in [rules, chain.unlogged_habits()].into_iter().flatten() {
+        for extension in [rules, chain.unlogged_habits(imported)]
+            .into_iter()
+            .flatten()
+        {
             if self.all_know(extension.clone()).await {
                 let body = Body::Admit(Vec::new());
                 self.propose_envelope(Vec::new(), body, Some(extension), Vec::new(), Vec::new())

@@ -1,6 +1,6 @@
 //! Tests what frameworks rely on when they start a node. `tests/projects/like` compares the answers with the real anvil.
 
-use crate::harness::{Running, quantity};
+use crate::harness::{Running, quantity, run};
 use serde_json::{Value, json};
 
 const ACCOUNT: &str = "0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266";
@@ -155,4 +155,31 @@ async fn a_genesis_file_whose_accounts_are_ignored_causes_a_warning() {
             .await;
         assert_eq!(printed.contains("has no `alloc`"), warns, "{printed}");
     }
+}
+
+#[tokio::test]
+async fn like_anvil_block_one_keeps_the_base_fee_and_any_node_imports_it() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut source =
+        Running::start(dir.path(), 1, &["--like=anvil", "--timestamp=1700000000"]).await;
+    for _ in 0..2 {
+        source.ask("anvil_reset", json!([])).await;
+        for fee in [1_000_000_000, 875_000_000] {
+            assert_eq!(field_of_new_block(&mut source, "baseFeePerGas").await, fee);
+        }
+    }
+    let mut plain = Running::start(dir.path(), 3, &["--timestamp=1700000000"]).await;
+    for (command, node) in [("export", &source), ("import", &plain)] {
+        let url = format!("--url=http://127.0.0.1:{}", node.port);
+        let ended = run(dir.path(), [command, "chain.rlp", &url]).await;
+        assert!(ended.status.success(), "{ended:?}");
+        let warns = (ended.stdout + &ended.stderr).contains("keeps the genesis block's base fee");
+        assert_eq!(warns, command == "export");
+    }
+    assert_eq!(plain.ask("eth_blockNumber", json!([])).await, "0x2");
+    plain.ask("anvil_reset", json!([])).await;
+    assert_eq!(
+        field_of_new_block(&mut plain, "baseFeePerGas").await,
+        875_000_000
+    );
 }

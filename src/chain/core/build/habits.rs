@@ -2,7 +2,7 @@
 
 use crate::{
     Chain,
-    block::BlockRecord,
+    block::{BlockRecord, ImportedBlock},
     command::{Cheat, Extension, Write},
     load::{LoadPart, LoadStep},
     spec::habits::Habits,
@@ -28,11 +28,32 @@ impl Chain {
         self.spec.local().habits
     }
 
-    /// Returns the entry that puts this node's habits in force, unless they are.
+    /// Returns the entry that puts this node's habits in force for the next blocks, which are `imported` or mined.
     #[doc(hidden)]
-    pub fn unlogged_habits(&self) -> Option<Extension> {
-        let wanted = self.habits().logged;
+    pub fn unlogged_habits(&self, imported: &[Arc<ImportedBlock>]) -> Option<Extension> {
+        let mut wanted = self.habits().logged;
+        // Every dev chain imports what `--like anvil` has exported. A chain of geth's genesis file checks blocks as geth does.
+        if let Some(fee) = self
+            .genesis_base_fee(&self.head.header)
+            .filter(|_| self.spec.genesis.system_contracts)
+        {
+            let is_first = |header: &Header| header.parent_hash == self.head.hash;
+            wanted.keeps_first_base_fee |= imported
+                .iter()
+                .any(|block| is_first(&block.header) && block.header.base_fee_per_gas == Some(fee));
+        }
         (wanted != self.appendix.habits).then_some(Extension::SetHabits(wanted))
+    }
+
+    /// Returns the base fee that the block after `parent` keeps, if that is the genesis block and the chain has anvil's habit.
+    pub(crate) fn kept_base_fee(&self, parent: &Header) -> Option<u64> {
+        self.genesis_base_fee(parent)
+            .filter(|_| self.appendix.habits.keeps_first_base_fee)
+    }
+
+    fn genesis_base_fee(&self, header: &Header) -> Option<u64> {
+        let is_genesis = self.fork.is_none() && header.number == self.spec.genesis.number;
+        header.base_fee_per_gas.filter(|_| is_genesis)
     }
 
     /// Returns the lowest gas price that the pool accepts, in wei.

@@ -334,6 +334,7 @@ impl Chain {
             .settings
             .next_base_fee
             .or_else(|| self.first_base_fee())
+            .or_else(|| self.kept_base_fee(&self.head.header))
         {
             return named;
         }

@@ -123,7 +123,9 @@ fn fork_fields(
     let number = header.number;
     let from = |fork: Hardfork| rules.is_active(fork);
     let base_fee = from(Hardfork::London).then(|| expected_base_fee(parent, chain.spec()));
-    if !(header.base_fee_per_gas == Some(0) && chain.stays_free(parent.base_fee_per_gas)) {
+    let may_keep =
+        chain.stays_free(parent.base_fee_per_gas) || chain.kept_base_fee(parent).is_some();
+    if !(may_keep && header.base_fee_per_gas == parent.base_fee_per_gas) {
         must_be(number, "baseFeePerGas", &base_fee, &header.base_fee_per_gas)?;
     }
     let excess = rules

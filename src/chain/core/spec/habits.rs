@@ -44,6 +44,8 @@ pub struct LoggedHabits {
     pub has_hardhats_randomness: bool,
     /// Whether a revert to a snapshot also restores the block gas limit.
     pub reverts_gas_limit: bool,
+    /// Whether the block after the genesis block has the same base fee, which EIP-1559 would lower.
+    pub keeps_first_base_fee: bool,
 }
 
 /// How calls and estimates treat the base fee.
@@ -68,6 +70,7 @@ impl Habits {
             pays_no_reward: false,
             has_hardhats_randomness: false,
             reverts_gas_limit: false,
+            keeps_first_base_fee: false,
         },
         names_past_times: false,
         increase_adds_to_step: false,
