@@ -23,7 +23,7 @@ test('listens, answers, tells where and in what state it is, and closes', async 
   assert.equal(accounts.length, 10);
   assert.notEqual(accounts[0], '0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266');
   assert.equal(BigInt(await rpc(`http://127.0.0.1:${port}`, 'eth_getBalance', [accounts[0], 'latest'])), 10n ** 21n);
-  await assert.rejects(made.listen(0), /listens already/);
+  await assert.rejects(made.listen(0), /Server is already open/);
   await made.close();
   await made.close();
   assert.deepEqual([made.status, made.address(), heard], [ServerStatus.closed, undefined, ['open', 'close']]);
@@ -202,7 +202,7 @@ test('old flat names still work', async () => {
 test('options that are not known, wrong or impossible are refused with a sentence', () => {
   for (const [options, words] of [
     [{ chian: {} }, /`chian`: is not known\. There are the groups chain, fork/],
-    [{ chain: { chainID: 1 } }, /`chain\.chainID`: is not known\. `chain` has chainId/],
+    [{ chain: { chainID: 1 } }, /`chain\.chainID`: is not known\. `chain` has .*chainId/],
     [{ chain: { chainId: 'x1' } }, /x1/],
     [{ chain: { chainId: -1 } }, /`chain\.chainId`: -1 is not a whole number/],
     [{ fork: { network: 'mainnet' } }, /`fork\.url`/],

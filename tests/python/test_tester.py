@@ -96,6 +96,7 @@ def test_an_estimate_runs_in_the_next_block(w3, tester, has_waiting):
             w3.eth.send_transaction(requires(code, value - 1))
 
 
+@pytest.mark.parametrize("w3", ["stand-in", "eth-tester"], indirect=True)
 def test_a_transaction_may_be_signed_for_any_chain(w3, tester):
     key = "0x" + "12" * 32
     sender = tester.add_account(key)

@@ -212,6 +212,7 @@ const ANVIL: Persona = Persona {
         habits.logged.time_goes_back = true;
         habits.logged.keeps_first_base_fee = true;
         habits.logged.reverts_gas_limit = true;
+        habits.keeps_named_time = true;
         habits.senders_may_have_code = true;
         habits.creates_without_data = true;
         habits
@@ -329,6 +330,7 @@ const HARDHAT: Persona = Persona {
         let mut habits = Habits::NONE;
         habits.logged.has_hardhats_randomness = true;
         habits.logged.reverts_gas_limit = true;
+        habits.keeps_named_time = true;
         habits.senders_may_have_code = true;
         habits.pools_underpriced = true;
         habits.call_base_fee = CallBaseFee::Zero;

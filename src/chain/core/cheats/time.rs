@@ -346,6 +346,10 @@ impl Chain {
                 .ok()
                 .and_then(|seconds| start.checked_add(seconds))
                 .ok_or_else(refuse)?;
+            let named = settings
+                .next_block_timestamp
+                .filter(|_| self.habits().keeps_named_time);
+            let timestamp = named.unwrap_or(timestamp);
             if self.habits().increase_adds_to_step
                 && self.appendix.habits.time_goes_back
                 && settings.next_block_timestamp.is_none()

@@ -13,6 +13,8 @@ pub struct Habits {
     pub names_past_times: bool,
     /// Whether `evm_increaseTime` comes on top of a fixed step between timestamps, instead of replacing one step.
     pub increase_adds_to_step: bool,
+    /// Whether `evm_increaseTime` leaves a timestamp alone that a client has set for the next block.
+    pub keeps_named_time: bool,
     /// Whether automine gives each transaction a block of its own.
     pub mines_singly: bool,
     /// Whether an account with code may send transactions, which EIP-3607 forbids.
@@ -74,6 +76,7 @@ impl Habits {
         },
         names_past_times: false,
         increase_adds_to_step: false,
+        keeps_named_time: false,
         mines_singly: false,
         senders_may_have_code: false,
         creates_without_data: false,
