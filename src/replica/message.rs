@@ -215,7 +215,7 @@ fn unreadable(error: impl std::fmt::Display) -> MessageError {
     MessageError(error.to_string())
 }
 
-/// Decodes a peer's bytes as a request, as a response, and as an entry's payload; see [`crate::fuzzing`].
+/// Decodes a peer's bytes as a request, as a response, and as an entry's payload; see `praline::fuzzing`.
 #[cfg(any(test, feature = "fuzzing"))]
 #[allow(clippy::missing_panics_doc)]
 pub fn fuzz_messages(data: &[u8]) {
