@@ -19,8 +19,8 @@ const SEEDS = process.env.PRALINE_LIKE_SEEDS?.split('..').map(Number);
 const page = (name) => readFileSync(join(root, 'docs', name), 'utf8');
 const METHODS = [...page('rpc.md').matchAll(/^\| `((?:evm|hardhat)_\w+)`/gm)].map(([, method]) => method);
 
-/** The rows of the manual. In `steps`, a method without parameters stands for each of its steps, and `any` for no step. */
-const KNOWN = [...page('differences.md').matchAll(/^\| (hardhat|anvil|ganache) \| (`.*?|any) \| (\w+) \|/gm)].flatMap(([, name, cell, aspect]) =>
+/** The rows of the manual. In `steps`, a method without parameters stands for each of its steps. */
+const KNOWN = [...page('differences.md').matchAll(/^\| (hardhat|anvil|ganache) \| (`.*?) \| (\w+) \|/gm)].flatMap(([, name, cell, aspect]) =>
   cell.split('; ').map((input) => ({ name, aspect, steps: [...input.matchAll(/`(.*?)`/g)].map(([, step]) => step) })),
 );
 
