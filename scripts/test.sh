@@ -27,11 +27,11 @@ installs='clients-install pip recipes-install npm-install projects-install peers
 builds='tab build old check js-tracer'
 timed='unit kills seeds rust upgrade machines page tabs web3-own arm64 windows pauses instructions'
 shared=('projects-on-one projects-on-three drop-in' clients-on-three clients-on-one clients-on-two-of-three clients-on-anvil npm
-    clients-on-branch clients-on-three-in-one recipes wheel plugin hardhats newest like measured accuracy month alerts)
+    clients-on-branch clients-on-three-in-one offline recipes wheel plugin hardhats newest like measured accuracy month alerts)
 # The step `rust` runs all Rust tests, including these selections, so a new test is always in a tier.
 rust_selections='unit kills seeds'
 first_tier="$rust_selections clients-on-three"
-weekly='js-tracer site accuracy hardhats newest clients-on-one clients-on-two-of-three clients-on-three-in-one arm64 windows pauses instructions'
+weekly='js-tracer site accuracy hardhats newest clients-on-one clients-on-two-of-three clients-on-three-in-one offline arm64 windows pauses instructions'
 # These run once more after a failure. The client suites on clusters check safety properties throughout, and nextest retries by itself.
 retried='page tabs web3-own projects-on-one drop-in clients-on-one npm recipes wheel plugin hardhats like measured alerts'
 known="$builds $installs $timed ${shared[*]}"
@@ -46,7 +46,7 @@ needs() {
     machines) echo "$program pip proxy" ;;
     page) echo "$program browser proxy projects-install" ;;
     tabs) echo "tab $program browser" ;;
-    clients-on-* | web3-own) echo "$program pip" ;;
+    clients-on-* | web3-own | offline) echo "$program pip" ;;
     recipes) echo "$program pip recipes-install" ;;
     unit | seeds | month) echo build ;;
     alerts) echo build promtool ;;
@@ -119,6 +119,7 @@ perform() {
     alerts)
         node -e "import('./tests/clients/lib/runner.mjs').then(({ runFolder }) => runFolder('tests/clients/machines', 'alerts')).then(process.exit)"
         ;;
+    offline) node tests/clients/offline.mjs ;;
     machines) node tests/clients/machines/run.mjs ;;
     page) node tests/clients/page/run.mjs ;;
     tabs) scripts/browser.sh --test ;;

@@ -220,7 +220,7 @@ jobs:
           node-version: 24
       - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
       - run: scripts/site.sh site
-      - uses: actions/upload-pages-artifact@v4
+      - uses: actions/upload-pages-artifact@v5
         with:
           path: site
           name: site-${{ github.run_attempt }}
@@ -239,6 +239,6 @@ jobs:
       url: ${{ steps.deploy.outputs.page_url }}
     steps:
       - id: deploy
-        uses: actions/deploy-pages@v4
+        uses: actions/deploy-pages@v5
         with:
           artifact_name: ${{ needs.site.outputs.artifact }}

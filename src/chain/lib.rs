@@ -18,7 +18,7 @@ pub use praline_chain_core::{
 };
 
 #[doc(hidden)]
-pub use praline_chain_core::{catalogue, policy, refresh, secrets};
+pub use praline_chain_core::{SnapshotSizes, catalogue, memo, policy, refresh, secrets};
 
 #[cfg(feature = "disk")]
 pub use praline_chain_core::disk;

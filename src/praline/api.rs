@@ -237,6 +237,22 @@ pub struct Status {
     pub warnings: Vec<String>,
     /// The sums over the named chains, if there are any. Versions before 0.5.0 lack this field.
     pub chains: Option<ChainTotals>,
+    /// The settings that decide how much history the cluster keeps. Versions before 0.6.0 lack this field.
+    #[serde(default)]
+    pub history: Vec<HistoryWindow>,
+}
+
+/// A setting in force that decides how much history a cluster keeps.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct HistoryWindow {
+    /// The key in a config, such as `storage.keep_history`.
+    pub setting: String,
+    /// A number of blocks, a duration, or `all`.
+    pub keeps: String,
+    /// The members that have set it. It is empty if the value comes from an earlier config.
+    pub set_by: Vec<String>,
 }
 
 /// What all named chains cost a node. The counts begin with the node's start.

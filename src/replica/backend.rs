@@ -164,6 +164,12 @@ impl Backend for Replica {
         clocks
             .chain(pruning.into_iter().filter(|_| self.0.log.view().leads()))
             .chain(shared.chains.iter().flat_map(|set| set.shortages(shared)))
+            .chain(
+                self.0
+                    .environment
+                    .memory()
+                    .and_then(|memory| memory.warning()),
+            )
             .collect()
     }
 
@@ -264,7 +270,23 @@ impl Backend for Replica {
     }
 
     fn fork(&self, target: ForkTarget) -> BoxFuture<'_, Result<(), WriteError>> {
-        Box::pin(self.0.router.fork(target))
+        Box::pin(self.0.router.fork(target, None))
+    }
+
+    fn fork_once(
+        &self,
+        target: ForkTarget,
+        request: RequestId,
+    ) -> BoxFuture<'_, Result<(), WriteError>> {
+        Box::pin(self.0.router.fork(target, Some(request)))
+    }
+
+    fn refresh_once(
+        &self,
+        block: Option<String>,
+        request: RequestId,
+    ) -> BoxFuture<'_, Result<RefreshReport, WriteError>> {
+        Box::pin(self.0.router.refresh(block, false, Some(request)))
     }
 
     fn call_upstream(
@@ -311,7 +333,7 @@ impl Backend for Replica {
         block: Option<String>,
         is_dry: bool,
     ) -> BoxFuture<'_, Result<RefreshReport, WriteError>> {
-        Box::pin(self.0.router.refresh(block, is_dry))
+        Box::pin(self.0.router.refresh(block, is_dry, None))
     }
 
     fn observe(&self, observer: Weak<dyn crate::observer::Observer>) {

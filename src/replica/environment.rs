@@ -1,9 +1,12 @@
 //! Defines the environment of the replica: time, randomness and tasks.
 
 mod branch;
+mod memory;
 
 pub(crate) use branch::BranchEnvironment;
 use futures::future::BoxFuture;
+#[doc(hidden)]
+pub use memory::MemoryUse;
 use praline_types::RequestId;
 use std::{fmt, time::Duration};
 
@@ -30,6 +33,11 @@ pub trait Environment: Send + Sync + fmt::Debug + 'static {
     /// Yields until this thread has read the requests that have arrived.
     fn yield_to_requests(&self) -> BoxFuture<'static, ()> {
         Box::pin(std::future::ready(()))
+    }
+    /// Returns the memory of this process, if the system tells it.
+    #[doc(hidden)]
+    fn memory(&self) -> Option<MemoryUse> {
+        None
     }
     /// Runs a long computation without delaying other tasks.
     fn compute(&self, work: Box<dyn FnOnce() + Send>) -> BoxFuture<'static, ()> {

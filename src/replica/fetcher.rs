@@ -14,7 +14,7 @@ use crate::{
     log::ReplicatedLog,
     message::{self, UpstreamQuery, UpstreamResponse},
     shared::Shared,
-    upstream::{ForkTarget, Upstream, UpstreamError, with_first_facts},
+    upstream::{ForkTarget, Upstream, UpstreamError, Worth, with_first_facts},
 };
 use alloy::primitives::{Address, keccak256};
 use futures::future::{join, join_all};
@@ -184,8 +184,8 @@ impl Fetcher {
         params: String,
     ) -> Result<String, UpstreamError> {
         let at = self.fork_point().ok_or(UpstreamError::NoUrl)?;
-        let query = (method, params);
-        if let Some(response) = self.responses.get(at.hash, &query) {
+        let (query, source) = ((method, params), self.source(at));
+        if let Some(response) = self.responses.get(source, &query) {
             return Ok(response);
         }
         let (method, params) = query.clone();
@@ -194,9 +194,10 @@ impl Fetcher {
             .await?
         {
             UpstreamResponse::Call(json) => {
-                // A lagging server returns `null` for data that exists, so `null` is not cached.
-                if json != "null" {
-                    self.responses.insert(at.hash, query, &json);
+                // This member would not notice that another one changes its provider.
+                let is_own = self.last_server.of(at) == Some(self.log.id());
+                if is_own && Worth::of_result(&query.0, &json, at) == Worth::Final {
+                    self.responses.insert(source, query, &json);
                 }
                 Ok(json)
             }
@@ -204,10 +205,24 @@ impl Fetcher {
         }
     }
 
+    /// Returns what remembered responses depend on: the block, the providers, and the last reset. A dev chain may have
+    /// changed by then under the same hash.
+    fn source(&self, at: ForkPoint) -> alloy::primitives::B256 {
+        let providers = self.own().map(|own| own.providers()).unwrap_or_default();
+        keccak256(
+            [
+                at.hash,
+                providers,
+                self.shared.head().instance_id(at.hash, 0),
+            ]
+            .concat(),
+        )
+    }
+
     /// Returns the keys that a call will probably read. Its later rounds get the same list without a request.
     async fn predict(&self, at: ForkPoint, call: String) -> Option<Vec<FactKey>> {
         let key = ("prediction".to_owned(), keccak256(&call).to_string());
-        if let Some(json) = self.responses.get(at.hash, &key) {
+        if let Some(json) = self.responses.get(self.source(at), &key) {
             return serde_json::from_str(&json).ok();
         }
         let response = self.query(at, UpstreamQuery::AccessList(at, call)).await;
@@ -215,7 +230,7 @@ impl Fetcher {
             return None;
         };
         self.responses
-            .insert(at.hash, key, &serde_json::to_string(&listed).ok()?);
+            .insert(self.source(at), key, &serde_json::to_string(&listed).ok()?);
         Some(listed)
     }
 

@@ -211,6 +211,12 @@ where
     Ok((message, more))
 }
 
+/// Returns the report that a member's clients watch a chain. Up to 0.5.0, its receiver sees a plain report of use.
+pub(super) fn watch_report(number: u64) -> Bytes {
+    let no_anchor: Option<praline_chain::session::Anchor> = None;
+    encode(&(Request::Chain(number, Bytes::new()), no_anchor, true)).unwrap_or_default()
+}
+
 fn unreadable(error: impl std::fmt::Display) -> MessageError {
     MessageError(error.to_string())
 }

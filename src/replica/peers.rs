@@ -78,6 +78,12 @@ impl Peers {
             .collect()
     }
 
+    /// Returns whether a member is known to have a lower protocol.
+    #[doc(hidden)]
+    pub async fn any_before(&self, protocol: u32) -> bool {
+        !self.members.log.members_before(protocol).await.is_empty()
+    }
+
     /// Returns why this node is cut off, if it has lost a contact that it had.
     pub fn isolation(&self) -> Option<Isolation> {
         self.contact.isolation()

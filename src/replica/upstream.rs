@@ -2,6 +2,7 @@
 
 mod base;
 mod portion;
+mod worth;
 
 use alloy::primitives::B256;
 use futures::future::BoxFuture;
@@ -14,6 +15,8 @@ use std::{fmt, time::Duration};
 
 pub use base::with_first_facts;
 pub use portion::Portion;
+#[doc(hidden)]
+pub use worth::Worth;
 
 /// The error of a request to the upstream network. It names the host, and never a key in the URL.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
@@ -129,6 +132,16 @@ pub trait Upstream: Send + Sync + fmt::Debug + 'static {
         self.host()
     }
 
+    /// Returns a digest of the providers in use, under which their answers may be kept in memory.
+    #[doc(hidden)]
+    fn providers(&self) -> B256 {
+        B256::ZERO
+    }
+    /// Returns the instance id of the dev chain at a URL, if it is one.
+    #[doc(hidden)]
+    fn instance_at(&self, _url: String) -> BoxFuture<'_, Option<B256>> {
+        Box::pin(async { None })
+    }
     /// Returns whether this URL is in use.
     fn uses(&self, _url: &str) -> bool {
         false

@@ -8,7 +8,6 @@ mod conditions;
 mod failpoints;
 mod leaders;
 mod recovery;
-mod regressions;
 mod repeats;
 mod segments;
 

@@ -2,7 +2,8 @@
 //!
 //! A file has a line for each list of facts, and for each forwarded response: its checksum, a space, and JSON.
 //! Lines are added in one piece and never changed, so several programs can write at once. A line that a crash cut off
-//! is skipped. So are the hashes of ancestors in lines of versions up to 0.2.0, which may be those of another chain.
+//! is skipped. So is what earlier versions stored without today's checks: the hashes of ancestors up to 0.2.0, and the
+//! responses and the nonces of 0 up to 0.5.0.
 //!
 //! *Invariants.* Only responses of the network are written here, never values that a chain has changed. The files can
 //! be deleted at any time.
@@ -23,7 +24,10 @@ use std::{
     fs::{self, File},
     io::{self, Write as _},
     path::{Path, PathBuf},
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering::Relaxed},
+    },
     time::SystemTime,
 };
 
@@ -33,14 +37,24 @@ const FILE_BYTES_MAX: u64 = 64 << 20;
 const DIR_BYTES_MAX: u64 = 1 << 30;
 /// The size of the responses in a file, bytes. The rest is for facts, which save more round trips.
 const RESPONSES_BYTES_MAX: usize = 24 << 20;
+/// The size of the files whose content stays in memory, bytes. Each counts with a mebibyte at least.
+const OPEN_BYTES_MAX: u64 = 3 * FILE_BYTES_MAX;
 const EXTENSION: &str = "facts";
 
 /// The cache files in a directory.
 #[derive(Clone, Debug)]
 pub(crate) struct Cache {
     dir: PathBuf,
-    /// The block that was read last.
-    block: Arc<Mutex<Option<Block>>>,
+    /// The blocks in memory, with the most recently used one last.
+    open: Arc<Mutex<Vec<Arc<OpenBlock>>>>,
+}
+
+/// A block with its own lock, so that reading its file delays no other fork.
+#[derive(Debug, Default)]
+struct OpenBlock {
+    hash: B256,
+    bytes: AtomicU64,
+    content: Mutex<Option<Block>>,
 }
 
 /// The content of a file.
@@ -52,20 +66,21 @@ struct Block {
     codes: HashMap<B256, Bytes>,
     slots: HashMap<(Address, U256), U256>,
     hashes: HashMap<u64, B256>,
-    /// Forwarded responses, by the hash of their method and parameters.
+    /// Forwarded responses, by the hash of their provider, method and parameters.
     responses: HashMap<B256, String>,
     responses_bytes: usize,
     /// The facts that are fetched, but not asked for yet. They are not in the file, so that no later run learns them.
     unused: HashSet<FactKey>,
     /// What runs at other blocks have read, from the first miss on.
     earlier: Option<EarlierRuns>,
+    has_warned: bool,
 }
 
 impl Cache {
     pub(crate) fn new(dir: PathBuf) -> Self {
         Self {
             dir,
-            block: Arc::default(),
+            open: Arc::default(),
         }
     }
 
@@ -96,24 +111,27 @@ impl Cache {
         likely.await.unwrap_or_default()
     }
 
-    /// Adds facts from the network, and returns the `wanted` ones.
-    pub(crate) async fn add(&self, facts: Facts, wanted: Vec<FactKey>) -> Facts {
-        let added = facts.clone();
-        let found = self.on_block(facts.block, move |block, path| {
-            block.insert(&added);
+    /// Adds facts from the network. Only the `wanted` ones go to the file at once.
+    pub(crate) async fn add(&self, facts: Facts, wanted: Vec<FactKey>) {
+        self.on_block(facts.block, move |block, path| {
+            block.insert(&facts);
             block.unused.extend(wanted.iter().copied());
             block
                 .unused
-                .extend(added.slots.iter().map(|slot| FactKey::Slot(slot.0, slot.1)));
-            block.take(wanted, path).0
-        });
-        found.await.unwrap_or(facts)
+                .extend(facts.slots.iter().map(|slot| FactKey::Slot(slot.0, slot.1)));
+            block.take(wanted, path);
+        })
+        .await;
     }
 
-    /// Returns the cached response to a forwarded call.
-    pub(crate) async fn response(&self, at: B256, request: B256) -> Option<String> {
-        self.on_block(at, move |block, _| block.responses.get(&request).cloned())
-            .await?
+    /// Returns the first cached response to some forwarded calls.
+    pub(crate) async fn response(&self, at: B256, requests: Vec<B256>) -> Option<String> {
+        self.on_block(at, move |block, _| {
+            requests
+                .iter()
+                .find_map(|request| block.responses.get(request).cloned())
+        })
+        .await?
     }
 
     /// Adds the response to a forwarded call, if there is room.
@@ -145,14 +163,36 @@ impl Cache {
     }
 
     fn with<T>(&self, hash: B256, work: impl FnOnce(&mut Block) -> T) -> T {
-        let mut block = self.block.lock();
-        let is_open = block.as_ref().is_some_and(|block| block.hash == hash);
-        if !is_open {
+        let open = self.open(hash);
+        let mut content = open.content.lock();
+        let block = content.get_or_insert_with(|| {
             make_room(&self.dir);
+            Block::read(hash, &self.path(hash))
+        });
+        let result = work(block);
+        open.bytes.store(block.bytes, Relaxed);
+        result
+    }
+
+    /// Returns a block's place in memory, and closes the least recently used blocks beyond the budget.
+    fn open(&self, hash: B256) -> Arc<OpenBlock> {
+        let mut all = self.open.lock();
+        let known = all
+            .iter()
+            .position(|open| open.hash == hash)
+            .map(|place| all.remove(place));
+        let block = known.unwrap_or_else(|| {
+            Arc::new(OpenBlock {
+                hash,
+                ..OpenBlock::default()
+            })
+        });
+        all.push(Arc::clone(&block));
+        let size = |open: &Arc<OpenBlock>| open.bytes.load(Relaxed).max(1 << 20);
+        while all.len() > 1 && all.iter().map(size).sum::<u64>() > OPEN_BYTES_MAX {
+            all.remove(0);
         }
-        let found = block.take().filter(|_| is_open);
-        let found = found.unwrap_or_else(|| Block::read(hash, &self.path(hash)));
-        work(block.insert(found))
+        block
     }
 }
 
@@ -209,6 +249,7 @@ impl Block {
             }
             let marks = Marks {
                 bound: true,
+                nonces: true,
                 host: self.earlier.as_ref().map(|earlier| earlier.host),
             };
             let (facts, _) = self.find(fresh);
@@ -255,7 +296,9 @@ impl Block {
     }
 
     fn append(&mut self, path: &Path, line: &impl Serialize) {
-        if let Err(error) = encoded(line).and_then(|line| self.write(path, &line)) {
+        if let Err(error) = encoded(line).and_then(|line| self.write(path, &line))
+            && !std::mem::replace(&mut self.has_warned, true)
+        {
             tracing::warn!(%error, file = %path.display(), "cannot cache values of the upstream network");
         }
     }
@@ -279,6 +322,9 @@ struct Marks {
     /// Whether the hashes of ancestors were read together with the hash of the file's block.
     #[serde(default)]
     bound: bool,
+    /// Whether nonces of 0 are known to come from a server that has the state.
+    #[serde(default)]
+    nonces: bool,
     /// The hash of the server's scheme and host.
     host: Option<B256>,
 }
@@ -294,6 +340,8 @@ struct FactsLine {
 /// A line with a forwarded response. Older versions skip it.
 #[derive(Serialize, Deserialize)]
 struct ResponseLine {
+    /// Version 0.5.0 has another name for its key, which lacks the provider.
+    #[serde(rename = "asked")]
     request: B256,
     response: String,
 }
@@ -327,6 +375,11 @@ fn decoded(json: &str) -> Option<(Facts, Marks)> {
     let marks: Marks = serde_json::from_str(json).ok()?;
     if !marks.bound {
         facts.block_hashes.clear();
+    }
+    if !marks.nonces {
+        facts
+            .accounts
+            .retain(|(_, account)| account.is_some_and(|account| account.nonce > 0));
     }
     Some((facts, marks))
 }

@@ -38,6 +38,8 @@ pub(crate) const NO_BLOCK: &[&str] = &[
 pub(crate) const NO_STATE: &[&str] = &[
     "missing trie node",
     "not available",
+    "no state available",
+    "state unavailable",
     "pruned",
     "distance to target block",
     "historical state",
@@ -95,6 +97,12 @@ pub(crate) struct Fault {
 }
 
 impl Fault {
+    /// Returns whether the server itself has turned the call down, and would do so again.
+    pub(crate) fn is_answer(&self) -> bool {
+        matches!(self.kind, Kind::Lasting | Kind::Denied)
+            || (self.kind != Kind::Limit && self.error.is_some())
+    }
+
     pub(crate) fn new(kind: Kind, reason: impl Into<String>) -> Self {
         Self {
             kind,
@@ -103,6 +111,13 @@ impl Fault {
             after: None,
         }
     }
+}
+
+/// Returns whether a server has refused a search because of its size.
+pub(crate) fn asks_for_less(error: &praline_replica::upstream::UpstreamError) -> bool {
+    error.refusal().is_some_and(|message| {
+        (says(message, TOO_LARGE) || says(message, LIMIT)) && !says(message, NO_STATE)
+    })
 }
 
 /// Returns whether a message has one of some phrases.

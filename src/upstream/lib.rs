@@ -3,6 +3,8 @@
 //! ```text
 //! lib     the replica's requests           → start: the block with which a fork begins
 //!                                          → cache: values of earlier runs → state: keys → calls → facts
+//!                                          → flights: keys that other readers are fetching
+//! race    which server's answer counts
 //! rpc     sizes of batches, attempts       → batch, fault: one request → http, websocket, proxy
 //! ```
 //!
@@ -15,9 +17,11 @@
 mod batch;
 mod cache;
 mod fault;
+mod flights;
 mod http;
 mod pace;
 mod proxy;
+mod race;
 mod rpc;
 mod secrets;
 mod sourcify;
@@ -28,19 +32,18 @@ mod tests;
 mod url;
 mod websocket;
 
-use alloy::primitives::{U64, keccak256};
+use alloy::primitives::{B256, keccak256};
 use cache::Cache;
-use futures::{StreamExt as _, future::BoxFuture, stream::FuturesUnordered};
+use futures::future::BoxFuture;
 use parking_lot::RwLock;
 use praline_chain::{
     ForkBase, ForkChoices, ForkPoint,
     facts::{FactKey, Facts},
 };
-use praline_replica::upstream::{ForkTarget, Upstream, UpstreamError};
+use praline_replica::upstream::{ForkTarget, Upstream, UpstreamError, Worth};
 use rpc::{Endpoint, Need, RpcCall};
-use serde_json::value::RawValue;
 use sourcify::Sourcify;
-use std::{collections::HashMap, path::PathBuf, sync::Arc, time::Duration};
+use std::{path::PathBuf, sync::Arc, time::Duration};
 
 pub use http::tls_config;
 pub use url::{BadUrl, UpstreamUrl};
@@ -72,7 +75,7 @@ pub enum CacheUse {
     /// There is no cache.
     #[default]
     None,
-    /// In this directory, unless the network is a chain on this machine: cheats change its state under the same block
+    /// In this directory, unless the network says that it is a dev chain: cheats change its state under the same block
     /// hash.
     OfRemotes(PathBuf),
     /// In this directory.
@@ -110,10 +113,9 @@ pub struct Client {
     cache: Option<Cache>,
     sourcify: Option<Sourcify>,
     endpoints: RwLock<Endpoints>,
+    flights: flights::Flights,
 }
 
-/// The time after which the next server is asked beside a silent one. Clients give up long before a request times out.
-const HEAD_START: Duration = Duration::from_secs(4);
 /// The number of pending forks for which the previous servers are kept. More rarely overlap.
 const PREVIOUS_MAX: usize = 16;
 
@@ -141,6 +143,7 @@ impl Client {
             cache,
             sourcify,
             endpoints: RwLock::default(),
+            flights: flights::Flights::default(),
         };
         let last = urls.len().saturating_sub(1);
         let list = urls.into_iter().enumerate().map(|(index, url)| {
@@ -179,73 +182,37 @@ impl Client {
         change(&mut self.endpoints.write());
     }
 
-    /// Sends a request to one server after the other until one responds. A server without the block of the fork is
-    /// skipped.
-    async fn try_each<'a, T>(
-        &'a self,
-        at: Option<ForkPoint>,
-        ask: impl Fn(Arc<Endpoint>) -> BoxFuture<'a, Result<T, UpstreamError>>,
-    ) -> Result<T, UpstreamError> {
-        let endpoints = self.endpoints()?;
-        let is_alone = endpoints.len() == 1;
-        let (ask, endpoints) = (&ask, &endpoints);
-        let attempt = |place: usize| async move {
-            let endpoint = &endpoints[place];
-            if let Some(at) = at.filter(|_| !is_alone)
-                && let Err(error) = start::check(endpoint, at).await
-            {
-                tracing::warn!(host = %endpoint.url, %error, "skipping a server of the upstream network");
-                return Err(error);
-            }
-            match ask(Arc::clone(endpoint)).await {
-                Err(error @ UpstreamError::Failed(_)) => Err(error),
-                response => Ok((place, response)),
-            }
-        };
-        let (mut unasked, mut running) = (0..endpoints.len(), FuturesUnordered::new());
-        let mut failure = UpstreamError::Failed("it is slow to respond".to_owned());
-        loop {
-            running.extend(unasked.next().map(attempt));
-            match tokio::time::timeout(HEAD_START, running.next()).await {
-                Ok(Some(Ok((place, response)))) => {
-                    self.demote(&endpoints[..place], &failure);
-                    return response;
-                }
-                Ok(Some(Err(error))) => failure = error,
-                Ok(None) => return Err(failure),
-                Err(_) => {}
-            }
-        }
-    }
-
-    /// Moves servers that have failed behind the others, so that they delay one request and not each.
-    fn demote(&self, failed: &[Arc<Endpoint>], error: &UpstreamError) {
-        let Some(first) = failed.first() else { return };
-        let has_failed =
-            |endpoint: &Arc<Endpoint>| failed.iter().any(|other| Arc::ptr_eq(other, endpoint));
-        self.change(|endpoints| {
-            if endpoints.list.first().is_some_and(has_failed) {
-                tracing::warn!(host = %first.url, %error, "a server of the upstream network has failed; the next one is asked first from now on");
-                endpoints.list.sort_by_key(has_failed);
-            }
-        });
-    }
-
     /// Returns the cache, if it is used for the first server.
-    fn cache(&self) -> Option<&Cache> {
-        let is_local = self.endpoints.read().list.first()?.url.is_local();
-        let is_excluded = matches!(self.options.cache, CacheUse::OfRemotes(_)) && is_local;
+    async fn cache(&self) -> Option<&Cache> {
+        let first = self.endpoints().ok()?.swap_remove(0);
+        let is_excluded =
+            matches!(self.options.cache, CacheUse::OfRemotes(_)) && first.is_dev().await;
+        self.cache.as_ref().filter(|_| !is_excluded)
+    }
+
+    /// Returns the cache, if it may keep what a server has answered.
+    async fn cache_for(&self, endpoint: &Endpoint) -> Option<&Cache> {
+        let is_excluded = matches!(self.options.cache, CacheUse::OfRemotes(_))
+            && endpoint
+                .identify()
+                .await
+                .is_none_or(|identity| identity.is_dev);
         self.cache.as_ref().filter(|_| !is_excluded)
     }
 
     async fn find(&self, target: ForkTarget) -> Result<ForkBase, UpstreamError> {
         let Some(url) = &target.url else {
             return self
-                .try_each(None, |endpoint| {
-                    let target = target.clone();
-                    Box::pin(async move { start::find(&endpoint, target).await })
-                })
-                .await;
+                .try_each(
+                    None,
+                    |_| Worth::Final,
+                    |endpoint| {
+                        let target = target.clone();
+                        Box::pin(async move { start::find(&endpoint, target).await })
+                    },
+                )
+                .await
+                .map(|(base, _)| base);
         };
         let endpoint = self.endpoint_of(parsed(url)?);
         let base = start::find(&endpoint, target).await?;
@@ -260,18 +227,30 @@ impl Client {
         Ok(base)
     }
 
+    /// Reads values from the cache, from other readers that are fetching them, or from the network.
     async fn read(&self, at: ForkPoint, keys: Vec<FactKey>) -> Result<Facts, UpstreamError> {
-        let Some(cache) = self.cache() else {
-            return self.read_network(at, keys).await;
-        };
-        let (mut facts, others) = cache.read_facts(at.hash, keys).await;
-        if !others.is_empty() {
-            let host = self.host().unwrap_or_default();
-            let likely = cache.likely_keys(at.hash, host, others.clone()).await;
-            let read = self
-                .read_network(at, [&others[..], &likely].concat())
-                .await?;
-            facts.extend(cache.add(read, others).await);
+        let (cache, mut flight) = (self.cache().await, self.flights.begin(at.hash));
+        let (mut missing, awaited) = flight.claim(keys);
+        let (own, mut found, mut likely) = (
+            missing.iter().copied().collect(),
+            Facts::default(),
+            Vec::new(),
+        );
+        if let Some(cache) = cache {
+            (found, missing) = cache.read_facts(at.hash, missing).await;
+            if !missing.is_empty() {
+                let host = self.host().unwrap_or_default();
+                (likely, _) = flight.claim(cache.likely_keys(at.hash, host, missing.clone()).await);
+            }
+        }
+        found.extend(self.read_network(at, missing, &likely).await?);
+        let (mut facts, shared) = (flights::selected(&found, &own), awaited.keys());
+        flight.land(found);
+        let missed = awaited.collect(&mut facts).await;
+        facts.extend(self.read_network(at, missed, &[]).await?);
+        if let Some(cache) = cache.filter(|_| !shared.is_empty()) {
+            // This marks the other readers' guesses as used, so that they are stored.
+            cache.read_facts(at.hash, shared).await;
         }
         facts.block = at.hash;
         Ok(facts)
@@ -280,14 +259,79 @@ impl Client {
     async fn read_network(
         &self,
         at: ForkPoint,
-        keys: Vec<FactKey>,
+        wanted: Vec<FactKey>,
+        likely: &[FactKey],
     ) -> Result<Facts, UpstreamError> {
-        let keys = Arc::new(keys);
-        self.try_each(Some(at), |endpoint| {
-            let keys = Arc::clone(&keys);
-            Box::pin(async move { state::facts(&endpoint, at, &keys).await })
-        })
-        .await
+        if wanted.is_empty() {
+            return Ok(Facts::default());
+        }
+        let keys = &[&wanted[..], likely].concat();
+        let read = self.try_each(
+            Some(at),
+            |_| Worth::Final,
+            |endpoint| Box::pin(async move { state::facts(&endpoint, at, keys).await }),
+        );
+        let (facts, endpoint) = read.await?;
+        if let Some(cache) = self.cache_for(&endpoint).await {
+            cache.add(facts.clone(), wanted).await;
+        }
+        Ok(facts)
+    }
+
+    async fn forward(&self, at: ForkPoint, call: &RpcCall) -> Result<String, UpstreamError> {
+        // This method is only forwarded to find out whether the URL works.
+        let is_cached = call.method != "eth_chainId";
+        let key = |endpoint: &Arc<Endpoint>| {
+            keccak256(
+                [
+                    &endpoint.tag(),
+                    call.method.as_bytes(),
+                    call.params.as_bytes(),
+                ]
+                .concat(),
+            )
+        };
+        let keys = self.endpoints()?.iter().map(key).collect();
+        if let Some(cache) = self.cache().await.filter(|_| is_cached)
+            && let Some(response) = cache.response(at.hash, keys).await
+        {
+            return Ok(response);
+        }
+        let asked = self.try_each(
+            Some(at),
+            |(_, worth): &(String, Worth)| *worth,
+            |endpoint| {
+                Box::pin(async move {
+                    // The request names blocks by number, so a single server may have another network's.
+                    start::check(&endpoint, at).await?;
+                    let mut block = None;
+                    let response = endpoint.forward(call.clone(), at, &mut block).await;
+                    if response
+                        .as_ref()
+                        .err()
+                        .is_none_or(|error| Worth::of_error(error) != Worth::Refusal)
+                    {
+                        state::check_again(&endpoint, at, block).await?;
+                    }
+                    response.map(|json| {
+                        (
+                            json.get().to_owned(),
+                            Worth::of_result(&call.method, json.get(), at),
+                        )
+                    })
+                })
+            },
+        );
+        let ((response, worth), endpoint) = asked.await?;
+        if is_cached
+            && worth == Worth::Final
+            && let Some(cache) = self.cache_for(&endpoint).await
+        {
+            cache
+                .add_response(at.hash, key(&endpoint), response.clone())
+                .await;
+        }
+        Ok(response)
     }
 
     /// Uses another URL, if it leads to the same network.
@@ -299,21 +343,6 @@ impl Client {
         self.change(|endpoints| endpoints.list = vec![endpoint]);
         Ok(())
     }
-}
-
-/// Returns whether a response depends on the server's chain: a result, or a revert.
-fn is_of_the_chain<T>(response: &Result<T, UpstreamError>) -> bool {
-    matches!(response, Ok(_) | Err(UpstreamError::RefusedWithData { .. }))
-}
-
-/// Returns whether a response is fixed by the hash of the fork's block. A lagging server returns `null`, and a lookup by
-/// hash may find a pending or later transaction.
-fn is_final(response: &str, at: ForkPoint) -> bool {
-    let fields: HashMap<&str, &RawValue> = serde_json::from_str(response).unwrap_or_default();
-    let is_earlier = |json: &&RawValue| {
-        serde_json::from_str::<U64>(json.get()).is_ok_and(|number| number.to::<u64>() <= at.number)
-    };
-    response != "null" && fields.get("blockNumber").is_none_or(is_earlier)
 }
 
 fn parsed(url: &str) -> Result<UpstreamUrl, UpstreamError> {
@@ -332,6 +361,26 @@ impl Upstream for Client {
                 Some(sourcify) => sourcify.get(&target).await,
                 None => Ok(None),
             }
+        })
+    }
+
+    fn providers(&self) -> B256 {
+        let tags: Vec<_> = self
+            .endpoints
+            .read()
+            .list
+            .iter()
+            .map(|endpoint| endpoint.tag())
+            .collect();
+        keccak256(tags.concat())
+    }
+
+    fn instance_at(&self, url: String) -> BoxFuture<'_, Option<B256>> {
+        Box::pin(async move {
+            self.endpoint_of(parsed(&url).ok()?)
+                .identify()
+                .await?
+                .instance
         })
     }
 
@@ -393,7 +442,7 @@ impl Upstream for Client {
 
     fn cached_facts(&self, at: ForkPoint, keys: Vec<FactKey>) -> BoxFuture<'_, Facts> {
         Box::pin(async move {
-            match self.cache() {
+            match self.cache().await {
                 Some(cache) => cache.read_facts(at.hash, keys).await.0,
                 None => Facts::default(),
             }
@@ -415,38 +464,11 @@ impl Upstream for Client {
         method: String,
         params: String,
     ) -> BoxFuture<'_, Result<String, UpstreamError>> {
-        Box::pin(async move {
-            // This method is only forwarded to find out whether the URL works.
-            let cache = self.cache().filter(|_| method != "eth_chainId");
-            let key = keccak256([method.as_str(), &params].concat());
-            if let Some(cache) = cache
-                && let Some(response) = cache.response(at.hash, key).await
-            {
-                return Ok(response);
-            }
-            let request = RpcCall {
-                method,
-                params,
-                need: Need::Value,
-            };
-            let response = self.try_each(Some(at), |endpoint| {
-                let request = request.clone();
-                Box::pin(async move {
-                    // The request names blocks by number, so a single server may have another network's.
-                    start::check(&endpoint, at).await?;
-                    let mut block = None;
-                    let response = endpoint.forward(request, at, &mut block).await;
-                    if is_of_the_chain(&response) {
-                        state::check_again(&endpoint, at, block).await?;
-                    }
-                    response
-                })
-            });
-            let response = response.await?.get().to_owned();
-            if let Some(cache) = cache.filter(|_| is_final(&response, at)) {
-                cache.add_response(at.hash, key, response.clone()).await;
-            }
-            Ok(response)
-        })
+        let call = RpcCall {
+            method,
+            params,
+            need: Need::Value,
+        };
+        Box::pin(async move { self.forward(at, &call).await })
     }
 }

@@ -9,7 +9,9 @@
 //! *Invariant.* A server's message is truncated, and parts of the URL and of the headers are removed from it, before it
 //! leaves this module.
 
+mod dropped;
 mod forward;
+mod identity;
 mod merge;
 mod recent;
 mod tries;
@@ -41,6 +43,8 @@ use std::{
 };
 use tokio::{sync::Semaphore, task::JoinSet};
 use tries::Tries;
+
+pub(crate) use identity::Identity;
 
 /// The largest batch, calls.
 const BATCH_MAX: u64 = 100;
@@ -111,6 +115,10 @@ pub(crate) struct Endpoint {
     served: AtomicUsize,
     /// Whether the last request failed after all retries. Later requests are not retried until one succeeds.
     is_failing: AtomicBool,
+    /// Whether it has returned `null` for a state, so that its nonces of 0 may be wrong.
+    has_dropped_state: AtomicBool,
+    identity: Mutex<Option<Identity>>,
+    first_question: tokio::sync::OnceCell<Option<Identity>>,
     /// Whether it has read the state by hash.
     pub(crate) knows_hashes: AtomicBool,
     /// Whether it reads the state by number alone.
@@ -151,6 +159,9 @@ impl Endpoint {
             proven: AtomicUsize::new(0),
             served: AtomicUsize::new(0),
             is_failing: AtomicBool::new(false),
+            has_dropped_state: AtomicBool::new(false),
+            identity: Mutex::default(),
+            first_question: tokio::sync::OnceCell::new(),
             knows_hashes: AtomicBool::new(false),
             refuses_hashes: AtomicBool::new(false),
             knows_overrides: AtomicBool::new(false),
@@ -183,7 +194,16 @@ impl Endpoint {
             let mut open = open_calls(&results);
             let before = open.len();
             if before == 0 {
-                return Ok(results.into_iter().flatten().collect());
+                let results = results.into_iter().flatten();
+                if !self.has_dropped_state.load(Relaxed) {
+                    return Ok(results.collect());
+                }
+                let confirmed: Vec<_> = calls
+                    .iter()
+                    .zip(results)
+                    .map(|(call, json)| self.confirmed(call, json))
+                    .collect();
+                return futures::future::try_join_all(confirmed).await;
             }
             open.truncate(probe.unwrap_or(before));
             let failed = self.send_open(calls, &open, &mut most, &mut results).await;
@@ -312,7 +332,7 @@ impl Endpoint {
             let is_own = part.len() == 1 || replies.iter().any(Result::is_ok);
             let (mut first, mut served) = (None, 0);
             for (at, reply) in part.iter().zip(replies) {
-                match self.result(calls[*at].need, reply, is_own) {
+                match self.result(&calls[*at], reply, is_own) {
                     Ok(json) => {
                         bytes += json.get().len();
                         results[*at] = Some(json);
@@ -345,8 +365,12 @@ impl Endpoint {
     }
 
     /// Applies a call's [`Need`] to its reply. `is_own`: an error belongs to this call, not to the whole batch.
-    fn result(&self, need: Need, reply: Reply, is_own: bool) -> Reply {
-        match (need, reply) {
+    fn result(&self, call: &RpcCall, reply: Reply, is_own: bool) -> Reply {
+        match (call.need, reply) {
+            (_, Ok(json)) if json.get() == "null" && dropped::reads_state(&call.method) => {
+                self.has_dropped_state.store(true, Relaxed);
+                Err(dropped::fault())
+            }
             (Need::Optional, Err(fault)) if is_own && fault.kind != Kind::Limit => Ok(null()),
             (Need::Value | Need::ByHash, Ok(json)) if json.get() == "null" => {
                 Err(Fault::new(Kind::Behind, NO_VALUE))

@@ -33,10 +33,20 @@ async fn base(endpoint: &Endpoint, target: ForkTarget) -> Result<ForkBase, Upstr
     if choices.hardfork.is_none() {
         requests.push(RpcCall::new("eth_config", &json!([])).needing(Need::Optional));
     }
-    let responses = endpoint.call_all(&requests).await;
+    let count = requests.len();
+    // Only the default cache depends on the answer.
+    if matches!(endpoint.options.cache, crate::CacheUse::OfRemotes(_)) {
+        requests.extend(crate::rpc::Identity::calls());
+    }
+    let responses = tokio::select! {
+        responses = endpoint.call_all(&requests) => responses,
+        Some(error) = beyond_the_head(endpoint, wanted) => return Err(error),
+    };
     let lacks =
         format!("it has no block {wanted}; name an earlier one, or leave it out for the newest");
-    let mut responses = or_lacks(endpoint, responses, &lacks)?.into_iter();
+    let mut responses = or_lacks(endpoint, responses, &lacks)?;
+    endpoint.learn_identity(&responses.split_off(count));
+    let mut responses = responses.into_iter();
     let block = responses.next().unwrap_or_default();
     let chain_id = match target.network {
         Some(chain_id) => chain_id,
@@ -52,6 +62,22 @@ async fn base(endpoint: &Endpoint, target: ForkTarget) -> Result<ForkBase, Upstr
     let base = base.map_err(|error| endpoint.failed(endpoint.redacted(&error.to_string())))?;
     *endpoint.checked.lock() = base.hash;
     Ok(base)
+}
+
+/// Returns an error if a block's number is too high to wait for. Only a request that takes long is checked.
+async fn beyond_the_head(endpoint: &Endpoint, wanted: &str) -> Option<UpstreamError> {
+    /// The blocks by which a server behind a load balancer may lag.
+    const LAG_MAX: u64 = 64;
+    let number: u64 = wanted.parse::<U64>().ok()?.to();
+    tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+    let newest = endpoint
+        .call_once(&[RpcCall::new("eth_blockNumber", &json!([]))])
+        .await
+        .pop()??;
+    let newest: u64 = read::<U64>(endpoint, &newest).ok()?.to();
+    (number > newest.saturating_add(LAG_MAX)).then(|| {
+        endpoint.failed(format!("it has no block {wanted}; its newest block is {newest}, so name an earlier one, or leave it out"))
+    })
 }
 
 /// Returns the call that reads a block with the hashes of its transactions.
@@ -102,7 +128,7 @@ pub(crate) async fn check(endpoint: &Endpoint, at: ForkPoint) -> Result<(), Upst
     }
     let request = by_number(&format!("{:#x}", at.number));
     let lacks = format!(
-        "it does not have block {} ({}), from which this chain forks; fork it with `anvil_reset`",
+        "it does not have block {} ({}), from which this chain forks; if it serves the same network, `praline fork refresh` moves the fork to its newest block and keeps your changes, while `anvil_reset` discards them",
         at.number, at.hash
     );
     let found = or_lacks(endpoint, endpoint.call(request).await, &lacks)?;

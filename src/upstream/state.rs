@@ -28,11 +28,11 @@ use std::{collections::BTreeSet, sync::atomic::Ordering};
 const REMEDIES: [(&[&str], &str); 2] = [
     (
         NO_STATE,
-        "it keeps the state of new blocks alone: move the fork to a newer block with `praline fork refresh`, which keeps your changes, or use the URL of an archive node",
+        "it only keeps the state of recent blocks: move the fork to a newer block with `praline fork refresh`, which keeps your changes, or use the URL of an archive node",
     ),
     (
         NO_BLOCK,
-        "the block has left the live network's chain, or this server lags behind: fork again with `anvil_reset`",
+        "the block has left the live network's chain, or this server lags behind: move the fork to a newer block with `praline fork refresh`, which keeps your changes",
     ),
 ];
 
@@ -143,7 +143,7 @@ fn check_block(endpoint: &Endpoint, at: ForkPoint, block: &RawValue) -> Result<(
         _ => "because the URL, which all chains of a node share, serves another fork",
     };
     Err(endpoint.failed(format!(
-        "block {} is another one there now, {cause}; fork again with `anvil_reset`",
+        "block {} is another one there now, {cause}; `praline fork refresh` moves the fork to a newer block and keeps your changes, while `anvil_reset` discards them",
         at.number
     )))
 }
@@ -166,13 +166,18 @@ async fn facts_at(
         let mut calls = many_slots::calls(&slots, block);
         let count = calls.len();
         calls.extend(others.iter().flat_map(|key| requests(key, block)));
-        let mut responses = call_at(endpoint, at, block, calls).await?;
-        let facts = to_facts(endpoint, at, &others, responses.split_off(count))?;
-        match many_slots::values(&slots, &responses) {
-            Some(slots) => return Ok(Facts { slots, ..facts }),
-            // Behind a load balancer, only some servers may have the method.
-            None => *endpoint.reads_many_slots.lock() = Some(false),
+        match call_at(endpoint, at, block, calls).await {
+            Ok(mut responses) => {
+                let facts = to_facts(endpoint, at, &others, responses.split_off(count))?;
+                if let Some(slots) = many_slots::values(&slots, &responses) {
+                    return Ok(Facts { slots, ..facts });
+                }
+            }
+            Err(error) if says(&error.to_string(), &["limit"]) => {}
+            Err(error) => return Err(error),
         }
+        // Behind a load balancer, only some servers may have the method, and a provider may limit its lists.
+        *endpoint.reads_many_slots.lock() = Some(false);
     }
     let calls = keys.iter().flat_map(|key| requests(key, block)).collect();
     let (responses, ()) = join(

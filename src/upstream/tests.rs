@@ -285,10 +285,6 @@ async fn read_values_are_cached_for_later_runs() {
     let seen = seen.lock().unwrap();
     assert_eq!(seen.len(), 3);
     assert_eq!(calls(&seen[2]).len(), 2, "slots 3 and 4 alone");
-    drop(seen);
-    // A chain on this machine is left out, unless the user names a directory.
-    let client = client_with(CacheUse::OfRemotes(path));
-    assert!(client.cache().is_none());
 }
 
 #[tokio::test]

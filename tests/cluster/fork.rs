@@ -7,9 +7,11 @@
 
 mod accounts;
 mod amsterdam;
+mod answers;
 mod anvil;
 mod boundary;
 mod chaos;
+mod clients;
 mod dead_urls;
 mod delays;
 mod failures;

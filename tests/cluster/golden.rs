@@ -401,6 +401,51 @@ async fn a_cluster_is_upgraded_under_load_and_no_write_is_lost() {
     }
 }
 
+#[tokio::test]
+async fn a_retry_between_two_versions_has_no_second_effect() {
+    for old in old_programs() {
+        let (mut cluster, from) = old_cluster(&old).await;
+        let version = cluster.nodes[0]
+            .ask("web3_clientVersion", json!([]))
+            .await
+            .to_string();
+        // Earlier versions ignore the key.
+        if !["0.4.0", "0.5.0"]
+            .iter()
+            .any(|keyed| version.contains(keyed))
+        {
+            continue;
+        }
+        cluster.nodes[0].stop().await;
+        cluster.nodes[0].start_through(&[]);
+        cluster.nodes[0].restart().await;
+        cluster.nodes[0].until_it_votes().await;
+        let before = cluster.nodes[0].balance(LOADED).await;
+        let add = json!({"jsonrpc": "2.0", "id": 1, "method": "anvil_addBalance", "params": [LOADED, "0x1"]});
+        let more = json!({"jsonrpc": "2.0", "id": 2, "method": "anvil_addBalance", "params": [LOADED, "0x2"]});
+        let pay = json!({"jsonrpc": "2.0", "id": 3, "method": "eth_sendTransaction", "params": [{"from": from, "to": LOADED, "value": "0x4"}]});
+        let snapshot = json!({"jsonrpc": "2.0", "id": 4, "method": "evm_snapshot"});
+        let batch = json!([add, more, pay, snapshot]).to_string();
+        for order in [[0, 1], [1, 0]] {
+            let mut responses = Vec::new();
+            for node in order {
+                let connection = crate::harness::Connection::open(cluster.nodes[node].rpc)
+                    .await
+                    .unwrap();
+                let mut connection =
+                    connection.with_header(&format!("Idempotency-Key: {}", order[0]));
+                responses.push(String::from_utf8(connection.post(&batch).await.unwrap()).unwrap());
+            }
+            assert_eq!(responses[0], responses[1], "{version}");
+        }
+        assert_eq!(
+            cluster.nodes[0].balance(LOADED).await,
+            before + 14,
+            "{version}"
+        );
+    }
+}
+
 async fn upgrade_under_load(old: &[String]) {
     let (mut cluster, from) = old_cluster(old).await;
     let stop = Arc::new(AtomicBool::new(false));
@@ -420,8 +465,14 @@ async fn upgrade_under_load(old: &[String]) {
         cluster.nodes[node].until_it_votes().await;
         // The load continues with members of both versions.
         while cluster.nodes[node].balance(LOADED).await < before + 20 {}
-        // Until the last round, these are handovers between the versions, in both directions.
-        // A successor may be too slow, and a leader of 0.4.0 overlooks its queued writes. So one clean round is enough.
+        if node == 2 {
+            for next in [0, 1, 2] {
+                hand_over_in_one_election(&cluster, next).await;
+            }
+            break;
+        }
+        // These are handovers between the versions, in both directions. A leader of 0.4.0 overlooks its queued
+        // writes, so one clean round is enough.
         let round = async || {
             hands_over(&cluster, node).await
                 && hands_over(&cluster, 2).await
@@ -445,6 +496,18 @@ async fn upgrade_under_load(old: &[String]) {
         );
     }
     common_facts(&cluster).await;
+}
+
+/// A successor that is too slow may refuse the handover, but a refusal must not cause an election.
+async fn hand_over_in_one_election(cluster: &Cluster, node: usize) {
+    let term = async || {
+        cluster.nodes[node].ask("cluster_status", json!([])).await["term"]
+            .as_u64()
+            .unwrap()
+    };
+    let before = term().await;
+    cluster.lead(node).await;
+    assert!(term().await <= before + 1, "{}", cluster.printed());
 }
 
 /// Returns whether a handover makes a node the leader with a single election.

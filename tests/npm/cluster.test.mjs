@@ -27,7 +27,7 @@ describe('three nodes', () => {
     return heads[0];
   };
 
-  test('are one chain at every address', async () => {
+  test('are one chain at every address (safety)', async () => {
     assert.equal(cluster.urls.length, 3);
     assert.deepEqual(cluster.names, ['node1', 'node2', 'node3']);
     assert.equal(account, '0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266');
@@ -51,7 +51,7 @@ describe('three nodes', () => {
     await agree();
   });
 
-  test('go on while one is paused, and it catches up', async () => {
+  test('go on while one is paused, and it catches up (safety)', async () => {
     const paused = ((await cluster.leader()) + 1) % 3;
     cluster.pause(paused);
     const hash = await send((paused + 1) % 3);
@@ -118,7 +118,7 @@ test('what is wrong with options is told before anything starts', async () => {
   await assert.rejects(api.cluster({ nodes: 3, chain: { chainId: 'abc' } }), /abc/);
 });
 
-test('a cluster in `database.dbPath` goes on where it stopped', async () => {
+test('a cluster in `database.dbPath` goes on where it stopped (safety)', async () => {
   const options = { nodes: 2, database: { dbPath: join(project, 'kept-cluster') } };
   let head;
   for (const number of ['0x1', '0x2']) {

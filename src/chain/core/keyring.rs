@@ -163,7 +163,7 @@ impl Chain {
         })
     }
 
-    /// Returns the accounts of the chain, also locked ones: first those of the config, then those of a random mnemonic,
+    /// Returns the accounts of the chain, also locked ones: first the dev accounts in the order of the config in force,
     /// then added ones by address.
     pub fn accounts(&self) -> Vec<Address> {
         let changed = &self.settings.keyring.changed;
@@ -184,7 +184,21 @@ impl Chain {
                 .position(|account| account.address == *address);
             position.unwrap_or(usize::MAX)
         });
+        if let Some(adopted) = self.adopted().filter(|_| !changed.is_empty()) {
+            let positions: std::collections::BTreeMap<Address, usize> =
+                adopted.accounts().zip(0..).collect();
+            accounts.sort_by_key(|address| positions.get(address).copied().unwrap_or(usize::MAX));
+        }
         accounts
+    }
+
+    /// Returns whether the chain comes from a backup that has locked this account, or lacks it.
+    #[doc(hidden)]
+    pub fn has_lost_account(&self, address: Address) -> bool {
+        match self.keyring_entry(address) {
+            Some(entry) => entry.form == Form::Encrypted,
+            None => self.appendix.instance.is_some(),
+        }
     }
 
     /// Returns whether the account is one of [`Chain::accounts`].

@@ -82,6 +82,8 @@ pub use replication::{
     session, startup, tokens,
 };
 #[doc(hidden)]
+pub use replication::{footprint::SnapshotSizes, memo};
+#[doc(hidden)]
 pub use {
     fork::refresh,
     replication::{catalogue, policy, secrets},

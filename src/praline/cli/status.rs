@@ -375,6 +375,10 @@ fn table(rows: &[Row]) -> String {
             }
         }
     }
+    let responses = rows.iter().filter_map(|row| row.response.as_ref().ok());
+    if let Some(newest) = responses.max_by_key(|status| status.applied_index) {
+        notes.extend(newest.history.iter().map(history_text));
+    }
     let mut lines = vec![super::table::aligned(&cells)];
     if !notes.is_empty() {
         lines.push(String::new());
@@ -409,6 +413,22 @@ fn line(row: &Row, status: &Status, newest: u64) -> [String; TITLES.len()] {
         count(status.branches),
         count(status.snapshots),
     ]
+}
+
+fn history_text(window: &crate::api::HistoryWindow) -> String {
+    let unit = if window.keeps.ends_with(|last: char| last.is_ascii_digit()) {
+        " blocks"
+    } else {
+        ""
+    };
+    let source = match &window.set_by[..] {
+        [] => "an earlier config or flag".to_owned(),
+        names => names.join(", "),
+    };
+    format!(
+        "history: `{}` keeps {}{unit}, set by {source}",
+        window.setting, window.keeps
+    )
 }
 
 fn chains_text(chains: &crate::api::ChainTotals) -> String {
@@ -450,6 +470,7 @@ fn as_json(rows: &[Row]) -> Value {
                 "disk": status.disk, "firstBlock": status.first_block,
                 "branches": status.branches, "snapshots": status.snapshots,
                 "isolated": status.isolated, "warnings": status.warnings, "chains": status.chains,
+                "history": status.history,
             }),
             Err(reason) => {
                 json!({ "node": row.name, "url": row.url, "up": false, "reason": reason })

@@ -5,6 +5,7 @@ use super::{
     chains::ChainsConfig, document::Document, resolve::resolve, text,
 };
 use praline_chain::spec::{ChainSpec, LocalOptions};
+use praline_chain::{policy::names, pruning::Window};
 use std::{
     mem,
     ops::{Deref, DerefMut},
@@ -25,6 +26,8 @@ pub(crate) struct Config {
     /// The keys that the file and the flags set, without any default.
     #[debug(skip)]
     pub(super) written: Arc<toml::Table>,
+    /// The windows of history that flags set, each with the file's own value.
+    pub(crate) replaced_windows: Vec<(&'static str, Option<Window>)>,
 }
 
 impl Config {
@@ -65,6 +68,7 @@ impl Config {
         {
             own.clear();
         }
+        config.replaced_windows = replaced_windows(&own, settings);
         config.written = Arc::new(settings.laid_over(own));
         Ok(config)
     }
@@ -98,6 +102,26 @@ impl Config {
     }
 }
 
+fn replaced_windows(
+    file: &toml::Table,
+    settings: &Settings,
+) -> Vec<(&'static str, Option<Window>)> {
+    let section = file
+        .get("storage")
+        .and_then(|section| section.clone().try_into().ok());
+    let in_file = section
+        .as_ref()
+        .map(super::resolve::history)
+        .unwrap_or_default();
+    let mut windows = vec![
+        (names::KEEP_BLOCKS, in_file.keep),
+        (names::KEEP_STATES, in_file.of_anvil.states),
+        (names::KEEP_TRANSACTIONS, in_file.of_anvil.blocks),
+    ];
+    windows.retain(|(name, _)| settings.get(name).is_some());
+    windows
+}
+
 impl Deref for Config {
     type Target = ClusterConfig;
 
@@ -121,6 +145,7 @@ impl From<ClusterConfig> for Config {
             chains: ChainsConfig::default(),
             locked_accounts: Vec::new(),
             written: Arc::default(),
+            replaced_windows: Vec::new(),
         }
     }
 }

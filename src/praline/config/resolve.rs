@@ -95,6 +95,7 @@ pub(super) fn resolve(
         chains,
         locked_accounts,
         written: Arc::default(),
+        replaced_windows: Vec::new(),
     })
 }
 
@@ -172,7 +173,7 @@ fn timing(section: &ClusterSection, origins: &Provenance<'_>) -> Result<Timing, 
     Ok(timing)
 }
 
-fn history(section: &StorageSection) -> HistoryOptions {
+pub(super) fn history(section: &StorageSection) -> HistoryOptions {
     let blocks = number(section.transaction_block_keeper).map(|count| count.max(1));
     // anvil counts the states before the newest one.
     let states = number(section.prune_history).map(|count| count.saturating_add(1));

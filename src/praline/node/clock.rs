@@ -67,6 +67,10 @@ impl SystemEnvironment {
 }
 
 impl Environment for SystemEnvironment {
+    fn memory(&self) -> Option<praline_replica::environment::MemoryUse> {
+        super::memory::in_use()
+    }
+
     fn now_ms(&self) -> u64 {
         now_ms()
     }

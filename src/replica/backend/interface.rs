@@ -37,6 +37,12 @@ pub trait Backend: Send + Sync + fmt::Debug + 'static {
     /// without this method, the writes of [`Command::downgrade`] replace it.
     fn write_extension(&self, extension: Extension) -> BoxFuture<'_, Result<Outcome, WriteError>> {
         Box::pin(async move {
+            if let Extension::Intent(intent) = extension {
+                return match intent.resolve(&*self.read().await?, None)? {
+                    Some(write) => self.write(write).await,
+                    None => Ok(Outcome::Done),
+                };
+            }
             let command = Command::Extension(extension);
             let refused = || command.requirement().rejection(&[self.status().name]);
             let mut outcome = Outcome::Done;
@@ -165,6 +171,24 @@ pub trait Backend: Send + Sync + fmt::Debug + 'static {
         _is_dry: bool,
     ) -> BoxFuture<'_, Result<RefreshReport, WriteError>> {
         Box::pin(async { Err(UpstreamError::NoUrl.into()) })
+    }
+    /// Forks once for all members that are given the same id.
+    #[doc(hidden)]
+    fn fork_once(
+        &self,
+        target: ForkTarget,
+        _request: RequestId,
+    ) -> BoxFuture<'_, Result<(), WriteError>> {
+        self.fork(target)
+    }
+    /// Moves a fork once for all members that are given the same id.
+    #[doc(hidden)]
+    fn refresh_once(
+        &self,
+        block: Option<String>,
+        _request: RequestId,
+    ) -> BoxFuture<'_, Result<RefreshReport, WriteError>> {
+        self.refresh(block, false)
     }
     /// Returns what an operator should look at, such as a wrong clock.
     fn warnings(&self) -> Vec<String> {

@@ -12,6 +12,20 @@ use praline_chain::{
 use praline_types::MemberId;
 use std::{mem, sync::Arc};
 
+/// Describes the windows of history that a member's user may expect, but that delete nothing.
+fn spared_history(policy: &Policy, own: MemberId) -> impl Iterator<Item = String> {
+    let lapsed = policy.lapsed_windows().filter_map(|(name, window)| {
+        let window = praline_chain::policy::history::window_of(window)?;
+        Some(format!("the backup's `{name}` of {window} no longer deletes history, because no config of this cluster has that key"))
+    });
+    let left = policy
+        .mentioned()
+        .filter(move |(name, ..)| policy.is_left_by_flag(own, name));
+    lapsed.chain(left.map(|(name, ..)| {
+        format!("the config's `{name}` is not in force, because it would delete history that was kept while a flag replaced it; to apply it, pass its value as a flag once, or edit it")
+    }))
+}
+
 impl Replica {
     /// Tells the member what its config says, once. [`Self::share_config`] tells the others.
     #[doc(hidden)]
@@ -50,6 +64,7 @@ impl Replica {
             warnings = self.overruled(&before);
         }
         let chain = self.local();
+        warnings.extend(spared_history(chain.policy(), self.0.config.id));
         if let Some(PolicyChange::Adopt { change, .. }) =
             self.0.shared.policy.in_force().adoption(&chain, false)
         {

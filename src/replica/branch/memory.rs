@@ -68,6 +68,7 @@ impl BranchMemory {
             name: name.to_owned(),
             archive,
             first: chain.footprint(),
+            snapshots: Mutex::new(praline_chain::SnapshotSizes::after(chain)),
             size,
             lent: Mutex::default(),
         }
@@ -122,6 +123,7 @@ pub(crate) struct Account {
     archive: Arc<Archive>,
     /// The footprint of the chain with which the branch began.
     first: Footprint,
+    snapshots: Mutex<praline_chain::SnapshotSizes>,
     size: Arc<Size>,
     /// The parts of its own bytes that branch points hold, oldest first.
     lent: Mutex<Vec<Arc<Part>>>,
@@ -136,7 +138,8 @@ impl Account {
     /// Updates the share after an entry.
     pub(super) fn update(&self, chain: &Chain) {
         let history = history_bytes(self.archive.branch_bytes());
-        self.set(history + chain.footprint().growth_since(&self.first));
+        let snapshots = self.snapshots.lock().measure(chain, 0);
+        self.set(history + snapshots + chain.footprint().growth_since(&self.first));
     }
 
     fn set(&self, bytes: usize) {

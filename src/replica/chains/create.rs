@@ -9,6 +9,7 @@ use crate::{
     api::{Backend as _, WriteError},
     load::{LoadError, complete_fork, load_dump},
     message::{self, Request, Response},
+    router::forking::Steps,
     upstream::ForkTarget,
 };
 use futures::future::join_all;
@@ -233,7 +234,13 @@ impl Chains {
                         })
                         .await
                 }
-                None => chain.0.router.write_after_reset().await,
+                None => {
+                    chain
+                        .0
+                        .router
+                        .write_after_reset(&mut Steps::default())
+                        .await
+                }
             };
         };
         if let Some(record) = dump.fork() {
@@ -245,7 +252,11 @@ impl Chains {
                 .await?;
             complete_fork(chain, record, Some(dump)).await?;
         }
-        chain.0.router.write_after_reset().await?;
+        chain
+            .0
+            .router
+            .write_after_reset(&mut Steps::default())
+            .await?;
         load_dump(chain, dump).await.map_err(|error| match error {
             LoadError::Write(error) => error,
             error => Rejection::InvalidValue(error.to_string()).into(),

@@ -372,6 +372,15 @@ impl Chains {
 
     /// Deletes a chain, and returns whether it existed.
     pub async fn delete(&self, name: &str) -> Result<bool, ChainError> {
+        self.delete_through(&self.main, name).await
+    }
+
+    /// Does the same through a wrapper of the [main chain](Self::main), which may give the write an id.
+    pub async fn delete_through(
+        &self,
+        main: &dyn crate::api::Backend,
+        name: &str,
+    ) -> Result<bool, ChainError> {
         self.main.read().await?;
         if self.settings().configured.contains_key(name) {
             return Err(ChainError::Refused(format!(
@@ -381,8 +390,16 @@ impl Chains {
         let Ok((number, _)) = self.find(name) else {
             return Ok(false);
         };
-        self.change(CatalogueChange::Delete(number)).await?;
+        main.write_extension(Extension::Catalogue(Arc::new(CatalogueChange::Delete(
+            number,
+        ))))
+        .await?;
         Ok(true)
+    }
+
+    /// Returns the chain whose log has the names.
+    pub fn main(&self) -> Arc<dyn crate::api::Backend> {
+        Arc::new(self.main.clone())
     }
 
     async fn change(&self, change: CatalogueChange) -> Result<(), WriteError> {

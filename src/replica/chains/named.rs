@@ -10,6 +10,7 @@ use crate::{
 };
 use parking_lot::Mutex;
 use praline_chain::{
+    SnapshotSizes,
     archive::{NestedStore, StoreError},
     catalogue::Listing,
     state::StateSize,
@@ -56,6 +57,9 @@ pub(super) struct Marks {
     /// Its memory without the caches, as of its last entry.
     essential_bytes: AtomicU64,
     state_size: Mutex<StateSize>,
+    snapshot_sizes: Mutex<SnapshotSizes>,
+    /// The number of reports that another member's clients watch it, which have not expired.
+    pub(super) watches: AtomicUsize,
 }
 
 /// A named chain in memory.
@@ -131,6 +135,11 @@ impl NamedChain {
         let chain = self.shared.head();
         let bytes = EMPTY_CHAIN_BYTES
             + self.marks.state_size.lock().measure(chain.state())
+            + self
+                .marks
+                .snapshot_sizes
+                .lock()
+                .measure(&chain, self.shared.archive.horizon().first_state_block())
             + chain.footprint().bytes();
         self.marks.essential_bytes.store(bytes as u64, Relaxed);
         self.measure();

@@ -89,6 +89,10 @@ impl Upstream for Network {
         self.inner.host().map(|_| self.label.clone())
     }
 
+    fn providers(&self) -> alloy::primitives::B256 {
+        self.inner.providers()
+    }
+
     fn retry_backoff(&self) -> Duration {
         self.inner.retry_backoff()
     }

@@ -113,6 +113,23 @@ impl Chains {
         .max(PERIOD_MS_MIN)
     }
 
+    /// Tells the leader which chains this member's clients watch, because only the leader mines at intervals.
+    pub fn report_watched(&self) {
+        let Inner {
+            log, environment, ..
+        } = &*self.main.0;
+        let Some(leader) = log.view().leader.filter(|leader| *leader != log.id()) else {
+            return;
+        };
+        for chain in self.set.all() {
+            let mines = chain.shared.head().settings().interval_mining_ms > 0;
+            if mines && chain.shared.policy.is_on_demand() && self.set.is_in_use(&chain) {
+                let request = message::watch_report(chain.number);
+                environment.spawn(log.call(leader, request, REPORT_LIMIT).map(drop).boxed());
+            }
+        }
+    }
+
     /// Tells the other members that a chain is in use, unless they have just been told. Returns whether it did.
     pub(super) fn report_use(&self, chain: &NamedChain, listing: &Listing) -> bool {
         let Inner {

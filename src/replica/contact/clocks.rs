@@ -92,6 +92,10 @@ pub(super) struct Corrected {
 }
 
 impl Environment for Corrected {
+    fn memory(&self) -> Option<crate::environment::MemoryUse> {
+        self.machine.memory()
+    }
+
     fn now_ms(&self) -> u64 {
         let now_ms = self.machine.now_ms();
         let own_ms = base(now_ms, self.machine.monotonic_ms());

@@ -18,6 +18,9 @@ pub(crate) struct Pulse {
     pub(super) now_ms: u64,
     /// Its leader, and the age of the last contact through that leader with a majority.
     pub(super) served: Option<(MemberId, u64)>,
+    /// The memory of its process. It travels behind the pulse, where versions up to 0.5.0 ignore it.
+    #[serde(skip)]
+    pub(super) memory: Option<crate::environment::MemoryUse>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -145,7 +148,13 @@ mod tests {
     /// Returns the verdict of member 1 among `count`, when it has heard only these for two seconds, with their leaders.
     fn cut(count: u64, leader: Option<u64>, speaking: &[(u64, Option<(u64, u64)>)]) -> Option<Cut> {
         let mut heard = Heard::default();
-        let pulse = |served| Some(Pulse { now_ms: 0, served });
+        let pulse = |served| {
+            Some(Pulse {
+                memory: None,
+                now_ms: 0,
+                served,
+            })
+        };
         (2..=count).for_each(|id| heard.record(id, pulse(Some((2, 0)))));
         heard.now_ms = 2_000;
         for (id, served) in speaking {

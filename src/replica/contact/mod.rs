@@ -5,7 +5,7 @@ pub(crate) mod clocks;
 mod heard;
 
 use crate::{
-    environment::Environment,
+    environment::{Environment, MemoryUse},
     members::Members,
     message::{self, Request, Response},
 };
@@ -61,6 +61,7 @@ struct State {
     /// The members that are connected, and have left their last request without a response.
     mute: BTreeSet<MemberId>,
     wrong_clocks: BTreeSet<MemberId>,
+    short_of_memory: BTreeMap<MemberId, MemoryUse>,
 }
 
 impl State {
@@ -109,7 +110,18 @@ impl Contact {
         Pulse {
             now_ms: machine.now_ms(),
             served: leader.and_then(served),
+            memory: None,
         }
+    }
+
+    /// Describes a running member that is short of memory.
+    pub(crate) fn memory_shortage(&self) -> Option<String> {
+        let full = self.state.lock().short_of_memory.clone();
+        let (id, memory) = full.into_iter().find(|(id, _)| self.hears(*id).0)?;
+        Some(format!(
+            "{} is short of memory: {memory}",
+            self.members.name(id)
+        ))
     }
 
     /// Returns why this node is cut off, if it has lost a contact that it had.
@@ -186,7 +198,11 @@ impl Contact {
             .members
             .log
             .call(member, request.unwrap_or_default(), REQUEST_LIMIT);
-        let pulse = |bytes: &[u8]| Some(message::decode_with::<Response, _>(bytes).ok()?.1);
+        let pulse = |bytes: &[u8]| match message::decode_with::<(Response, Option<Pulse>), _>(bytes)
+        {
+            Ok(((_, pulse), memory)) => Some(pulse.map(|pulse| Pulse { memory, ..pulse })),
+            Err(_) => message::decode::<Response>(bytes).ok().map(|_| None),
+        };
         response
             .map(move |response| {
                 (
@@ -209,6 +225,13 @@ impl Contact {
         state.advance(now_ms);
         state.heard.record(member, pulse);
         state.mute.remove(&member);
+        match pulse
+            .and_then(|pulse| pulse.memory)
+            .filter(MemoryUse::is_full)
+        {
+            Some(memory) => state.short_of_memory.insert(member, memory),
+            None => state.short_of_memory.remove(&member),
+        };
         // After a longer time, this process may have been suspended.
         if let Some(pulse) = pulse.filter(|_| now_ms - asked_ms <= SILENCE_MS) {
             let base_ms = clocks::base(pulse.now_ms, asked_ms.midpoint(now_ms));

@@ -15,6 +15,10 @@ pub(crate) struct BranchEnvironment {
 }
 
 impl Environment for BranchEnvironment {
+    fn memory(&self) -> Option<crate::environment::MemoryUse> {
+        self.node.memory()
+    }
+
     fn now_ms(&self) -> u64 {
         self.stopped_at_ms.unwrap_or_else(|| self.node.now_ms())
     }

@@ -131,6 +131,22 @@ impl Backend for LaggingBackend {
         self.inner.fork(target)
     }
 
+    fn fork_once(
+        &self,
+        target: ForkTarget,
+        request: praline_types::RequestId,
+    ) -> BoxFuture<'_, Result<(), WriteError>> {
+        self.inner.fork_once(target, request)
+    }
+
+    fn refresh_once(
+        &self,
+        block: Option<String>,
+        request: praline_types::RequestId,
+    ) -> BoxFuture<'_, Result<RefreshReport, WriteError>> {
+        self.inner.refresh_once(block, request)
+    }
+
     fn call_upstream(
         &self,
         method: String,

@@ -7,7 +7,7 @@
 use super::{Fetcher, MEMBER_LIMIT};
 use crate::{
     message::{self, UpstreamQuery, UpstreamResponse},
-    upstream::UpstreamError,
+    upstream::{UpstreamError, Worth},
 };
 use futures::{
     FutureExt as _, StreamExt as _,
@@ -27,7 +27,7 @@ const HEDGE_DELAY: Duration = Duration::from_secs(3);
 pub(crate) struct LastServer(Mutex<Option<(ForkPoint, MemberId)>>);
 
 impl LastServer {
-    fn of(&self, at: ForkPoint) -> Option<MemberId> {
+    pub(super) fn of(&self, at: ForkPoint) -> Option<MemberId> {
         let last = *self.0.lock();
         last.filter(|(fork, _)| *fork == at).map(|(_, id)| id)
     }
@@ -50,8 +50,10 @@ impl Fetcher {
         }
         let mut members = members.into_iter();
         let (mut running, mut failure) = (FuturesUnordered::new(), UpstreamError::NoUrl);
+        let mut refusal = None;
         loop {
-            let next = members.next();
+            // Most members have the same provider, so a refusal only waits for those that were asked before.
+            let next = members.next().filter(|_| refusal.is_none());
             running.extend(next.map(|id| self.ask(id, &query).map(move |result| (id, result))));
             let hedge = if members.len() > 0 && next != last_server {
                 self.environment.sleep(HEDGE_DELAY)
@@ -60,7 +62,7 @@ impl Fetcher {
             };
             let (id, result) = match select(running.next(), hedge).await {
                 Either::Left((Some(finished), _)) => finished,
-                Either::Left((None, _)) => return Err(failure),
+                Either::Left((None, _)) => return Err(refusal.unwrap_or(failure)),
                 Either::Right(_) => continue,
             };
             match result {
@@ -68,6 +70,9 @@ impl Fetcher {
                 Err(error @ UpstreamError::Failed(_)) => failure = error,
                 // A forwarded call may revert, but a server that refuses to read state does not work.
                 Err(error) if matches!(query, UpstreamQuery::Facts(..)) => failure = error,
+                Err(error) if Worth::of_error(&error) == Worth::Refusal && !running.is_empty() => {
+                    refusal = Some(error);
+                }
                 // Neither shows that the URL serves this fork: a failure gives an empty access list.
                 Ok(response @ (UpstreamResponse::AccessList(_) | UpstreamResponse::Base(_))) => {
                     return Ok(response);

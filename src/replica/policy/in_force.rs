@@ -6,7 +6,7 @@ use praline_chain::{
     Chain,
     command::{Cheat, SettingsChange},
     policy::{Adopted, Declaration, Policy, PolicyChange, Values, names, spec},
-    pruning::{KeepHistory, Window},
+    pruning::KeepHistory,
     spec::ChainSpec,
 };
 use serde_json::Value;
@@ -37,7 +37,12 @@ pub(crate) struct InForce {
 
 impl InForce {
     pub(super) fn of(sources: &Sources) -> Self {
-        let (logged, own) = (&sources.logged, sources.own.as_ref());
+        let logged = &sources.logged;
+        let own = sources
+            .own
+            .as_ref()
+            .map(|config| logged.declaration_for(config));
+        let own = own.as_ref();
         let mut policy = Policy::clone(logged);
         let edited = own.filter(|own| !logged.has(own));
         if let Some(own) = edited {
@@ -65,7 +70,10 @@ impl InForce {
             .keys()
             .filter_map(|name| name.strip_prefix(names::CHAIN_PREFIX));
         for name in named.filter(|name| !name.contains('.')) {
-            let own = values.get(&names::keep_blocks_of(name));
+            // A window that has lapsed must not give way to the main chain's, which may be narrower.
+            let key = names::keep_blocks_of(name);
+            let has_lapsed = policy.lapsed_windows().any(|(lapsed, _)| *lapsed == key);
+            let own = values.get(&key).or(has_lapsed.then_some(&Value::Null));
             chains
                 .configured
                 .insert(name.to_owned(), own.map(|own| kept(Some(own))));
@@ -111,22 +119,37 @@ impl InForce {
             // A named chain gets the other settings at its next reset.
             (last, true) => (Vec::new(), last.as_ref().unwrap_or(first)),
         };
-        let funded =
-            spec::account_changes(&spec::addresses(accounts_before), &self.asked, &mut cheats);
-        (self.is_logged || replaces.is_some() || !cheats.is_empty()).then(|| PolicyChange::Adopt {
-            settings: Arc::clone(settings),
-            replaces,
-            change: SettingsChange {
-                digest: settings.digest,
-                cheats,
-                funded,
-            },
+        let (mut before, wanted) = (
+            spec::addresses(accounts_before),
+            spec::addresses(&self.asked),
+        );
+        if last.is_none() {
+            before
+                .retain(|address| !(chain.has_lost_account(*address) && wanted.contains(address)));
+        }
+        let funded = spec::account_changes(&before, &self.asked, &mut cheats);
+        let is_shuffled = || {
+            let kept = wanted.iter().filter(|address| chain.has_account(**address));
+            !kept
+                .zip(chain.accounts())
+                .all(|(wanted, listed)| *wanted == listed)
+        };
+        (self.is_logged || replaces.is_some() || !cheats.is_empty() || is_shuffled()).then(|| {
+            PolicyChange::Adopt {
+                settings: Arc::clone(settings),
+                replaces,
+                change: SettingsChange {
+                    digest: settings.digest,
+                    cheats,
+                    funded,
+                },
+            }
         })
     }
 }
 
 fn kept_history(blocks: Option<&Value>, values: &Values) -> KeepHistory {
-    let window = |value: Option<&Value>| value?.as_str()?.parse::<Window>().ok();
+    let window = |value: Option<&Value>| praline_chain::policy::history::window_of(value?);
     let mut keep = KeepHistory::new(window(blocks), window(values.get(names::KEEP_STATES)));
     keep.transactions = window(values.get(names::KEEP_TRANSACTIONS));
     keep.wait_seconds = (keep.blocks).and(values.get(names::PRUNE_WAIT).and_then(Value::as_u64));

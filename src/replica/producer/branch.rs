@@ -6,7 +6,7 @@ use crate::environment::{BranchEnvironment, Environment};
 use alloy::consensus::Transaction as _;
 use futures::future::{BoxFuture, FutureExt as _, OptionFuture, select};
 use praline_chain::{
-    command::{Cheat, Command, Extension, SHORT_GAS, Write},
+    command::{SHORT_GAS, Write},
     pruning::Window,
 };
 use std::{panic::AssertUnwindSafe, pin::pin, sync::Arc};
@@ -14,22 +14,6 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// The number of missed empty blocks that are built one by one. More become a range.
 const BUILT_BLOCKS_MAX: u64 = 64;
-
-/// Returns whether a command works in a branch that may not grow.
-pub(super) fn frees_room(command: &Command) -> bool {
-    matches!(
-        command,
-        Command::Extension(Extension::DropSnapshots { .. })
-            | Command::Write(Write::Cheat(
-                Cheat::Revert { .. }
-                    | Cheat::Rollback { .. }
-                    | Cheat::Reset
-                    | Cheat::DropTransaction { .. }
-                    | Cheat::DropTransactionsOf { .. }
-                    | Cheat::DropAllTransactions
-            ))
-    )
-}
 
 impl Producer {
     /// Waits until interval mining is due. A branch that is asleep waits for a client instead.
@@ -77,7 +61,7 @@ impl Producer {
             return;
         }
         // The next write gets the reason, which saves a warning at each interval.
-        if self.log.check_room().is_err() {
+        if self.check_room().is_err() {
             self.next_interval_ms = None;
         }
         self.mine_if_due().await;
@@ -202,7 +186,7 @@ impl Producer {
     async fn mine_missed(&mut self, missed: Missed, environment: &Arc<dyn Environment>) {
         let is_over = self.time_to_build();
         let mut done = 0;
-        while done < missed.count && !is_over() && self.log.check_room().is_ok() {
+        while done < missed.count && !is_over() && self.check_room().is_ok() {
             let before = self.tip_number();
             self.environment = Arc::new(BranchEnvironment {
                 node: Arc::clone(environment),

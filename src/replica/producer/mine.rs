@@ -206,7 +206,7 @@ impl Producer {
                 self.postponed.extend(submission);
                 return;
             }
-            if let Err(rejection) = self.log.check_room() {
+            if let Err(rejection) = self.check_room() {
                 return refuse(submission, rejection);
             }
             let count = left.min(plan.blocks_per_entry());

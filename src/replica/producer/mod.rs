@@ -17,6 +17,7 @@ mod propose;
 mod prune;
 mod refusals;
 mod rewind;
+mod room;
 mod rules;
 mod start;
 mod submission;
@@ -354,7 +355,13 @@ impl Producer {
     }
 
     /// Processes a write by itself.
-    async fn process_single(&mut self, submission: Submission) {
+    async fn process_single(&mut self, mut submission: Submission) {
+        if let Command::Extension(Extension::Intent(intent)) = *submission.command
+            && let Some(chain) = self.tip_chain()
+            && let Ok(Some(write)) = intent.resolve(chain, Some(submission.request))
+        {
+            submission.command = Arc::new(write.into());
+        }
         let command = Arc::clone(&submission.command);
         if let Err(rejection) = self.check_first_data(&submission) {
             return submission.reply.send(Submitted::Rejected(rejection));
@@ -428,10 +435,7 @@ impl Producer {
             submission.reply.send(Submitted::Rejected(rejection));
             return None;
         }
-        if !has_begun
-            && !branch::frees_room(&submission.command)
-            && let Err(rejection) = self.log.check_room_for(&submission.command)
-        {
+        if !has_begun && let Err(rejection) = self.check_room_for(&submission.command) {
             submission.reply.send(Submitted::Rejected(rejection));
             return None;
         }

@@ -76,7 +76,13 @@ impl Producer {
             outcome: Some(Outcome::Done),
             complete: true,
         }];
-        let (body, extension) = (Body::Admit(Vec::new()), Some(extension.clone()));
+        let (answers, extension) = match extension {
+            Extension::Memo(memo) => (praline_chain::memo::answers(submission.request, memo), None),
+            // An intent only gets here if the chain already fulfils it.
+            Extension::Intent(_) => (answers, None),
+            _ => (answers, Some(extension.clone())),
+        };
+        let body = Body::Admit(Vec::new());
         self.propose_envelope(answers, body, extension, Vec::new(), vec![submission.reply])
             .await;
         if is_refresh {

@@ -13,7 +13,7 @@ use praline_chain::{
     genesis_parts,
     refresh::{Refresh, RefreshReport},
 };
-use praline_types::task::block_in_place;
+use praline_types::{RequestId, task::block_in_place};
 use std::sync::Arc;
 
 /// The suffix of a replay's error message.
@@ -25,15 +25,38 @@ const WITHOUT_GENESIS: &str =
 /// The number of attempts to fetch the facts of a refresh. Clients may change further values meanwhile.
 const REFRESH_ROUNDS_MAX: usize = 16;
 
+/// Gives ids to the writes that follow a fork, so that a repeated request only makes the missing ones.
+#[derive(Debug, Default)]
+pub(crate) struct Steps {
+    request: Option<RequestId>,
+    count: usize,
+}
+
+impl Steps {
+    fn next_id(&mut self) -> Option<RequestId> {
+        self.count += 1;
+        Some(praline_chain::memo::part_of(self.request?, self.count))
+    }
+}
+
 impl Router {
+    fn attempts_of(&self, request: Option<RequestId>) -> Attempts {
+        Attempts::new(request.unwrap_or_else(|| self.environment.request_id()))
+    }
+
     /// Moves a fork to a newer block with its changes; see [`crate::api::Backend::refresh`].
     pub(crate) async fn refresh(
         &self,
         block: Option<String>,
         is_dry: bool,
+        request: Option<RequestId>,
     ) -> Result<RefreshReport, WriteError> {
         let unchanged = |error: UpstreamError| nothing_done(error.into(), "nothing was changed");
         self.caught_up().await?;
+        if request.is_some_and(|request| self.has_begun(&request)) {
+            let reason = "an earlier attempt of this request has already moved the fork, but its report is lost";
+            return Err(Rejection::InvalidValue(reason.to_owned()).into());
+        }
         if self.fetcher.fork_point().is_none() {
             return Err(Rejection::InvalidValue(
                 "this chain is no fork, so it cannot move to a newer block".to_owned(),
@@ -52,7 +75,7 @@ impl Router {
             block: base.hash,
             ..Facts::default()
         };
-        let attempts = Attempts::new(self.environment.request_id());
+        let attempts = self.attempts_of(request);
         for _ in 0..REFRESH_ROUNDS_MAX {
             let refresh = Arc::new(Refresh {
                 base: Arc::clone(&base),
@@ -82,8 +105,20 @@ impl Router {
     }
 
     /// Replaces the chain with a fork.
-    pub(crate) async fn fork(&self, target: ForkTarget) -> Result<(), WriteError> {
+    pub(crate) async fn fork(
+        &self,
+        target: ForkTarget,
+        request: Option<RequestId>,
+    ) -> Result<(), WriteError> {
         let target = self.allowed_target(target)?;
+        let mut steps = Steps { request, count: 0 };
+        if let Some(request) = request {
+            self.caught_up().await?;
+            if self.has_begun(&request) {
+                self.load_genesis_file(&mut steps).await?;
+                return self.write_after_reset(&mut steps).await;
+            }
+        }
         let (only_new, has_url) = (target.only_new, target.url.is_some());
         let base = self.fetcher.base(target).await?;
         // The start of a node prints them with its banner.
@@ -92,7 +127,7 @@ impl Router {
         }
         let has_replay = base.replay.is_some();
         let (router, (sender, forked)) = (self.clone(), oneshot::channel());
-        let (attempts, point) = (Attempts::new(self.environment.request_id()), base.point());
+        let (attempts, point) = (self.attempts_of(request), base.point());
         let write = Write::Fork { base, only_new };
         // A task of its own completes the fork even if the client disconnects, so that URL and chain stay consistent.
         self.environment.spawn(Box::pin(async move {
@@ -101,14 +136,14 @@ impl Router {
                 router.fetcher.undo_base(point);
             }
             if forked.is_ok() {
-                forked = router.load_genesis_file().await;
+                forked = router.load_genesis_file(&mut steps).await;
             }
             if forked.is_ok() && has_replay {
-                forked = router.write_after_fork(Write::Replay, FORKED).await;
+                forked = router.write_after_fork(Write::Replay, None, FORKED).await;
             }
             // The start of a node applies its config by itself.
             if forked.is_ok() && !only_new {
-                forked = router.write_after_reset().await;
+                forked = router.write_after_reset(&mut steps).await;
             }
             let _ = sender.send(forked);
         }));
@@ -134,10 +169,10 @@ impl Router {
     }
 
     /// Puts the accounts of the genesis file, if there is one, on a new fork.
-    async fn load_genesis_file(&self) -> Result<(), WriteError> {
+    async fn load_genesis_file(&self, steps: &mut Steps) -> Result<(), WriteError> {
         let parts = genesis_parts(&self.shared.head(), None)?;
         for part in parts {
-            self.write_after_fork(Write::Load(part), WITHOUT_GENESIS)
+            self.write_after_fork(Write::Load(part), steps.next_id(), WITHOUT_GENESIS)
                 .await?;
         }
         Ok(())
@@ -145,8 +180,13 @@ impl Router {
 
     /// Commits a write that follows a fork. The fork has happened, so an error ends with `note` instead of saying that
     /// nothing was changed.
-    async fn write_after_fork(&self, write: Write, note: &str) -> Result<(), WriteError> {
-        match self.write_with_note(write.into(), note).await {
+    async fn write_after_fork(
+        &self,
+        write: Write,
+        id: Option<RequestId>,
+        note: &str,
+    ) -> Result<(), WriteError> {
+        match self.write_with_note(write.into(), id, note).await {
             Ok(_) => Ok(()),
             Err(noted @ WriteError::Rejected(Rejection::Upstream { .. })) => Err(noted),
             Err(WriteError::Rejected(reason)) => {
@@ -158,10 +198,17 @@ impl Router {
 
     /// Applies the cluster's settings, because a fork restores the first ones. The leader cannot do that
     /// as for a plain reset, because a balance needs facts.
-    pub(crate) async fn write_after_reset(&self) -> Result<(), WriteError> {
+    pub(crate) async fn write_after_reset(&self, steps: &mut Steps) -> Result<(), WriteError> {
         for cheat in self.shared.policy.after_reset() {
             // The fork has happened, so no error may say that nothing was changed.
-            match self.write(Write::Cheat(cheat).into()).await {
+            match self
+                .write_with_note(
+                    Write::Cheat(cheat).into(),
+                    steps.next_id(),
+                    "the setting was not changed",
+                )
+                .await
+            {
                 Ok(_) => {}
                 Err(WriteError::Rejected(reason)) => {
                     tracing::warn!(%reason, "cannot apply a setting of the config to the fork");

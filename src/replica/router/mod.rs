@@ -4,7 +4,7 @@
 mod attempts;
 mod branch;
 mod chaos;
-mod forking;
+pub(crate) mod forking;
 mod observer;
 mod peers;
 
@@ -103,7 +103,8 @@ impl Router {
     /// Commits a write; see [`crate::api::Backend::write`]. If a fork lacks facts, this node fetches them first.
     pub(super) async fn write(&self, command: Command) -> Result<Outcome, WriteError> {
         self.mine_missed().await;
-        self.write_with_note(command, "nothing was changed").await
+        self.write_with_note(command, None, "nothing was changed")
+            .await
     }
 
     /// Commits a write under a given id; see [`crate::api::Backend::write_once`].
@@ -113,10 +114,9 @@ impl Router {
         request: RequestId,
     ) -> Result<Outcome, WriteError> {
         self.mine_missed().await;
-        let [command] = &self.readable(command.clone()).await?[..] else {
-            return self.write(command).await;
-        };
-        let result = self.commit(command, request, "nothing was changed").await;
+        let result = self
+            .write_with_note(command, Some(request), "nothing was changed")
+            .await;
         if matches!(result, Err(WriteError::Rejected(_))) {
             // The same request through another member may be the reason.
             self.caught_up().await?;
@@ -132,12 +132,33 @@ impl Router {
     }
 
     /// Commits a write. `note` is appended to an upstream error, and says in which state the failure leaves the chain.
-    async fn write_with_note(&self, command: Command, note: &str) -> Result<Outcome, WriteError> {
+    async fn write_with_note(
+        &self,
+        command: Command,
+        request: Option<RequestId>,
+        note: &str,
+    ) -> Result<Outcome, WriteError> {
+        let commands = match command {
+            // An older leader cannot compute the write, so this node does.
+            Command::Extension(Extension::Intent(intent))
+                if !versions::outdated(&*self.log, &command).await.is_empty() =>
+            {
+                self.caught_up().await?;
+                match intent.resolve(&self.shared.head(), request)? {
+                    Some(write) => self.readable(write.into()).await?,
+                    None => Vec::new(),
+                }
+            }
+            command => self.readable(command).await?,
+        };
         let mut outcome = Outcome::Done;
-        for command in self.readable(command).await? {
-            outcome = self
-                .commit(&command, self.environment.request_id(), note)
-                .await?;
+        for (index, command) in commands.iter().enumerate() {
+            let id = match request {
+                None => self.environment.request_id(),
+                Some(request) if index + 1 == commands.len() => request,
+                Some(request) => praline_chain::memo::part_of(request, index),
+            };
+            outcome = self.commit(command, id, note).await?;
         }
         Ok(outcome)
     }

@@ -77,13 +77,17 @@ impl Router {
         self.wait_for(&self.shared.applied, index, limit_ms).await;
         let response = Response::Applied(self.shared.applied.applied());
         let pulse = self.shared.contact.get().map(|contact| contact.pulse());
-        message::encode(&(response, pulse)).unwrap_or_default()
+        message::encode(&(response, pulse, self.environment.memory())).unwrap_or_default()
     }
 
-    async fn serve_chain(&self, number: u64, request: Bytes) -> Bytes {
+    async fn serve_chain(&self, number: u64, request: Bytes, encoded: &[u8]) -> Bytes {
         let Some(chains) = &self.shared.chains else {
             return Bytes::new();
         };
+        if request.is_empty() && *encoded == *message::watch_report(number) {
+            chains.watch(&self.shared, number, &*self.environment).await;
+            return Bytes::new();
+        }
         if !request.is_empty() && self.shared.head().catalogue().get(number).is_none() {
             // The peer may just have created the chain.
             drop(self.caught_up().await);
@@ -145,7 +149,9 @@ impl Router {
                 None => Bytes::new(),
             }),
             Ok((Request::Networks, _)) => Response::Networks(self.shared.policy.own_networks()),
-            Ok((Request::Chain(number, inner), _)) => return self.serve_chain(number, inner).await,
+            Ok((Request::Chain(number, inner), _)) => {
+                return self.serve_chain(number, inner, encoded).await;
+            }
             Ok((Request::ChaosUrls { index, limit_ms }, _)) => {
                 self.wait_for(&self.shared.applied, index, limit_ms).await;
                 Response::ChaosUrls(self.shared.chaos_urls.alive())

@@ -3,7 +3,7 @@
 use crate::api::{Backend, ReadError, Unavailable, WriteError};
 use praline_chain::{
     Chain, ForkRecord, Rejection,
-    command::{Extension, Outcome, Write},
+    command::{Extension, Intent, Outcome, Write},
     dump::{Dump, DumpError},
     genesis_parts,
     history::History as _,
@@ -189,7 +189,10 @@ async fn load_with(backend: &dyn Backend, dump: &Dump, mode: Mode) -> Result<(),
         }
     }
     if let Some(height) = block_in_place(|| dump.height_without_blocks(&chain)) {
-        let mined = mine_to(backend, height).await;
+        // The dump's contracts may have stored block numbers.
+        let mined = backend
+            .write_extension(Extension::Intent(Intent::MineTo(height)))
+            .await;
         mined.map_err(|error| interrupted(error, "its accounts"))?;
     }
     if let Some(write) = backend.local().return_to_chosen_base_fee() {
@@ -222,20 +225,6 @@ fn marks_of_pruning(backend: &dyn Backend, dump: &Dump) -> Vec<Extension> {
     deletions
         .chain(first.and_then(|_| dump.earlier_hashes()))
         .collect()
-}
-
-/// Mines empty blocks up to a dump's height, because its contracts may have stored block numbers.
-async fn mine_to(backend: &dyn Backend, height: u64) -> Result<(), WriteError> {
-    let count = height.saturating_sub(backend.local().head().header.number);
-    if count > 0 {
-        let mine = Write::MineRange {
-            count,
-            interval_seconds: None,
-            timestamp: None,
-        };
-        backend.write(mine).await?;
-    }
-    Ok(())
 }
 
 /// Adds those facts of a record that the chain lacks, if it is a fork of the same block.

@@ -3,8 +3,14 @@
 //! *Invariants.* Requests with the same `Idempotency-Key` and the same calls have one effect. A request gets the status that
 //! asks for a repetition only if that cannot double an effect.
 
+use super::peers::encode;
 use alloy::primitives::{B256, Keccak256, map::B256Map};
 use parking_lot::Mutex;
+use praline_chain::{
+    catalogue::CatalogueChange,
+    command::{Cheat, Command, Extension, Outcome, Write},
+    session::Sessions,
+};
 use praline_types::RequestId;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
 
@@ -31,19 +37,14 @@ impl Attempt {
         let key = self.key.as_deref()?;
         let first = hash(call.map(str::as_bytes).into_iter().chain([key]));
         // A batch may have equal calls, and each has its own effect. The first one keeps the key that older members give it.
-        let earlier = *self
-            .calls
-            .lock()
-            .entry(first)
-            .and_modify(|count| *count += 1)
-            .or_default();
+        let earlier = count(&self.calls, first);
         Some(CallKey {
             hash: if earlier == 0 {
                 first
             } else {
                 hash([&first[..], &earlier.to_be_bytes()])
             },
-            writes: AtomicU32::new(0),
+            ..CallKey::default()
         })
     }
 
@@ -63,20 +64,122 @@ impl Attempt {
     }
 }
 
+/// The writes that one transaction may take: a persona first tries it as it is, and may then drop the one that it replaces.
+const WRITES_PER_TRANSACTION: u32 = 3;
+
 /// Names a call in all attempts.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct CallKey {
     pub(crate) hash: B256,
-    writes: AtomicU32,
+    /// The number of its writes so far that are numbered in their order.
+    numbered: AtomicU32,
+    /// How often it has taken each of the other steps.
+    steps: Mutex<B256Map<u64>>,
+    /// The hash of the parts of a dump that it has loaded so far.
+    loaded: Mutex<B256>,
 }
 
 impl CallKey {
-    /// Returns the id of the call's next write. Another `content` makes it another write.
-    pub(crate) fn next_id(&self, content: &[u8]) -> RequestId {
-        let number = self.writes.fetch_add(1, Relaxed).to_be_bytes();
-        let hash = hash([&self.hash[..], &number, content]);
-        RequestId(std::array::from_fn(|index| hash[index]))
+    /// Returns the id of the call's next write. Facts need none, because adding them again changes nothing.
+    pub(crate) fn id_of(&self, command: &Command) -> Option<RequestId> {
+        // These are the ids that 0.5.0 gives, because a retry may reach either version.
+        let numbered =
+            |content: &[u8]| self.numbered_id(self.numbered.fetch_add(1, Relaxed), content);
+        Some(match command {
+            Command::Write(Write::Facts(_)) => return None,
+            // Another attempt may fill in other fees, or read another time.
+            Command::Write(
+                Write::Transaction(_)
+                | Write::Unsigned(_)
+                | Write::Permitted { .. }
+                | Write::Cheat(Cheat::SetTime { .. } | Cheat::UnlockAccount { .. }),
+            )
+            | Command::Extension(Extension::Chaos(_)) => numbered(&[]),
+            // A part builds on those before it, so it counts as done only if they are the same.
+            Command::Write(write @ Write::Load(_)) => {
+                let mut loaded = self.loaded.lock();
+                *loaded = hash([&loaded[..], &encode(write)]);
+                self.id_of_step(&loaded[..])
+            }
+            Command::Write(write @ (Write::Import(_) | Write::Fork { .. })) => {
+                self.id_of_step(&encode(write))
+            }
+            Command::Write(write) => numbered(&encode(write)),
+            // Another chain may have the name by the next attempt.
+            Command::Extension(Extension::Catalogue(change))
+                if matches!(**change, CatalogueChange::Delete(_)) =>
+            {
+                self.id_of_step(b"delete")
+            }
+            Command::Extension(extension) => self.id_of_step(&encode(extension)),
+        })
     }
+
+    /// Returns the id of a step that does not depend on the steps before it, which another attempt may skip.
+    pub(crate) fn id_of_step(&self, step: &[u8]) -> RequestId {
+        let step = hash([&self.hash[..], step]);
+        request_id([&step[..], &count(&self.steps, step).to_be_bytes()])
+    }
+
+    fn numbered_id(&self, number: u32, content: &[u8]) -> RequestId {
+        request_id([&self.hash[..], &number.to_be_bytes(), content])
+    }
+
+    /// Returns the hash of the call's next transaction, and skips its writes, if an earlier attempt has sent it.
+    pub(crate) fn earlier_transaction(&self, sessions: &Sessions) -> Option<B256> {
+        let next = self.numbered.load(Relaxed);
+        (next..next + WRITES_PER_TRANSACTION).find_map(|number| {
+            let Outcome::Transaction(hash) = sessions.outcome(&self.numbered_id(number, &[]))?
+            else {
+                return None;
+            };
+            self.numbered.store(number + 1, Relaxed);
+            Some(*hash)
+        })
+    }
+
+    /// Returns the place of the call's next memo for a purpose.
+    pub(crate) fn memo(&self, purpose: &[u8]) -> Memo {
+        let id = self.id_of_step(purpose);
+        Memo {
+            id,
+            secret: hash([&b"mask"[..], &self.hash[..], &id.0]),
+        }
+    }
+}
+
+/// The place of a value that all attempts of a call share.
+#[derive(derive_more::Debug)]
+#[debug("Memo({id:?})")]
+pub(crate) struct Memo {
+    pub(crate) id: RequestId,
+    secret: B256,
+}
+
+impl Memo {
+    /// Masks or unmasks the value. It may be a token, which the log must not reveal to a reader who lacks the request's key.
+    pub(crate) fn masked(&self, bytes: &[u8]) -> Vec<u8> {
+        let mask = (0..u64::MAX).flat_map(|block| hash([&self.secret[..], &block.to_be_bytes()]).0);
+        bytes
+            .iter()
+            .zip(mask)
+            .map(|(byte, mask)| byte ^ mask)
+            .collect()
+    }
+}
+
+/// Counts an item, and returns how often it has occurred before.
+fn count(counts: &Mutex<B256Map<u64>>, item: B256) -> u64 {
+    *counts
+        .lock()
+        .entry(item)
+        .and_modify(|count| *count += 1)
+        .or_default()
+}
+
+fn request_id<'a>(parts: impl IntoIterator<Item = &'a [u8]>) -> RequestId {
+    let hash = hash(parts);
+    RequestId(std::array::from_fn(|index| hash[index]))
 }
 
 fn hash<'a>(parts: impl IntoIterator<Item = &'a [u8]>) -> B256 {

@@ -6,7 +6,6 @@ use super::{
     attempt::CallKey,
     caller::Caller,
     contracts::{Lookup, live::Patience},
-    peers,
     quota::Quota,
     report::printer::ExecutionPrinter,
     work::CancelOnDrop,
@@ -19,8 +18,7 @@ use praline_chain::{
     archive::{Archive, StoreError},
     block::BlockRecord,
     cancel::CancelFlag,
-    chaos::{ChaosStep, UrlId},
-    command::{Cheat, Extension, Outcome, Write},
+    chaos::UrlId,
     facts::MissingFacts,
     state::StateRead,
     view::View,
@@ -293,14 +291,14 @@ impl Call {
     }
 
     /// Returns whether this call waits for no majority, because its proxy can repeat it at a member that has one.
-    fn is_turned_away(&self) -> bool {
+    pub(super) fn is_turned_away(&self) -> bool {
         self.caller.attempt.is_some()
             && self.context.branch.is_none()
             && (self.node.isolation()).is_some_and(|isolation| isolation.is_partition)
     }
 
     /// Returns the error of a call that is turned away. The endpoint adds the reason.
-    fn refusal(&self) -> RpcError {
+    pub(super) fn refusal(&self) -> RpcError {
         let fault = Unavailable {
             term: self.backend.status().term,
             retry_after_ms: 1_000,
@@ -325,52 +323,6 @@ impl Call {
             head = self.backend.local();
         }
         Err(StoreError::Stale.into())
-    }
-
-    /// Sends a write, and waits until this node has applied it.
-    pub(crate) async fn write(&self, write: Write) -> Result<Outcome, RpcError> {
-        let id = self
-            .key
-            .as_ref()
-            .map(|key| key.next_id(&peers::encode(&write)));
-        self.write_as(write, id).await
-    }
-
-    /// Sends a cheat.
-    pub(crate) async fn cheat(&self, cheat: Cheat) -> Result<Outcome, RpcError> {
-        self.write(Write::Cheat(cheat)).await
-    }
-
-    async fn write_as(
-        &self,
-        write: Write,
-        id: Option<praline_types::RequestId>,
-    ) -> Result<Outcome, RpcError> {
-        if self.is_turned_away() {
-            return Err(self.refusal());
-        }
-        if let (Some(gathered), Write::Cheat(cheat)) = (&self.caller.gathered, &write)
-            && let Some(written) = Box::pin(gathered.add(cheat.clone(), id)).await
-        {
-            return Ok(written?);
-        }
-        Ok(match id {
-            Some(id) => self.backend.write_once(write.into(), id).await?,
-            None => self.backend.write(write).await?,
-        })
-    }
-
-    /// Writes a transaction, which a chaos URL may hold back.
-    pub(crate) async fn send(&self, write: Write) -> Result<Outcome, RpcError> {
-        let Some((url, blocks)) = self.held else {
-            // Another attempt may fill in other values.
-            return self
-                .write_as(write, self.key.as_ref().map(|key| key.next_id(&[])))
-                .await;
-        };
-        let write = Box::new(write);
-        let extension = Extension::Chaos(ChaosStep::Send { url, write, blocks });
-        Ok(self.backend.write_extension(extension).await?)
     }
 
     /// Returns the flag that cancels this call's work.

@@ -11,6 +11,9 @@ use praline_chain::command::{Cheat, Command, Extension, Outcome};
 use praline_replica::api::WriteError;
 use praline_types::RequestId;
 
+/// The protocol of the first version that gathers cheats.
+const GATHERING_PROTOCOL: u32 = 5;
+
 type Written = Result<Outcome, WriteError>;
 
 /// The cheats that wait for their commit, in the order of their calls.
@@ -40,11 +43,13 @@ impl GatheredCheats {
     /// Writes the cheats, and wakes their calls.
     pub(crate) async fn commit(&self, context: &Context) {
         let waiting = std::mem::take(&mut *self.0.lock());
-        // For such a member, the entry may be split, and could then be refused halfway.
-        let has_older = context
-            .peers()
-            .is_some_and(|peers| peers.all().iter().any(|peer| peer.is_older));
-        if waiting.len() < 2 || has_older {
+        if waiting.len() < 2 {
+            return;
+        }
+        // An older member would not recognize the shared entry when it gets a retry of the batch.
+        if let Some(peers) = context.peers()
+            && peers.any_before(GATHERING_PROTOCOL).await
+        {
             return;
         }
         match write(context, &waiting).await {

@@ -26,6 +26,7 @@ pub(crate) mod rules;
 pub(crate) mod session;
 pub(crate) mod traces;
 pub(crate) mod work;
+mod writes;
 
 use crate::protocol::error::RpcError;
 use cluster_watch::ClusterWatch;

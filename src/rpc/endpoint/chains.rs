@@ -290,7 +290,9 @@ async fn delete(call: Call, name: String) -> RpcResult {
             "the main chain stays; `anvil_reset` empties it",
         ));
     }
-    Ok(Json::bool(of(&call)?.delete(&name).await?))
+    let chains = of(&call)?;
+    let main = call.writer_of(chains.main())?;
+    Ok(Json::bool(chains.delete_through(&main, &name).await?))
 }
 
 /// Lists the named chains that the caller reaches, without waking them.

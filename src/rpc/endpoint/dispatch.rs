@@ -236,6 +236,7 @@ impl Endpoint {
         }
         let span = tracing::debug_span!("rpc", method = name);
         let next = Next::new(&self.layers, method, params);
+        let repeatable = (call.key.is_some() && method.keeps_result()).then(|| call.clone());
         let running =
             match self.context.peers().filter(|_| relay::concerns(name)) {
                 Some(peers) => Box::pin(async move {
@@ -244,6 +245,10 @@ impl Endpoint {
                 .left_future(),
                 None => next.run(call).right_future(),
             };
+        let running = match repeatable {
+            Some(call) => Box::pin(call.once(running)).left_future(),
+            None => running.right_future(),
+        };
         let running = running.instrument(span);
         let Ok(result) = AssertUnwindSafe(running).catch_unwind().await else {
             tracing::error!(method = name, "a method panicked");

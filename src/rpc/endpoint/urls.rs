@@ -141,6 +141,12 @@ impl Urls {
             .map(|_, _, branch| branch.events.free_unused());
         self.branches.expire(self.main.node().host.uptime());
         self.providers.tick();
+        // The constant keeps named chains out of the node for tabs.
+        if cfg!(feature = "server")
+            && let Some(chains) = self.main.context().backend.chains()
+        {
+            chains.report_watched();
+        }
         for urls in self.all_named() {
             urls.tick();
             let context = urls.main.context();

@@ -127,7 +127,7 @@ async fn earlier_transaction(
         name,
         "eth_getTransactionByHash" | "eth_getTransactionReceipt"
     ) {
-        let found = pass(call, name, json!([hash]).to_string()).await?;
+        let found = network::look_up(call, name, &json!([hash])).await?;
         return Ok(is_up_to(found.as_bytes(), fork).then_some(found));
     }
     if !is_before(call, &json!([hash]), "eth_getTransactionByHash", fork).await? {

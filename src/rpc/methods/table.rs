@@ -89,6 +89,8 @@ pub(crate) struct Method {
     pub(crate) has_secrets: bool,
     /// Whether it drains the changes of the filter given by its first parameter.
     pub(crate) drains_filter: bool,
+    /// Whether it changes only the memory of a node, and so works without a majority.
+    is_unreplicated: bool,
     /// How it handles upstream blocks on a fork, or `None` if it takes no block.
     pub(crate) reach: Option<Reach>,
     /// The first characters of the values that it accepts in place of the parameter list.
@@ -115,6 +117,7 @@ impl Method {
             concurrency: Concurrency::Reads,
             has_secrets: false,
             drains_filter: false,
+            is_unreplicated: false,
             reach: None,
             bare_starts: &[],
             parameters,
@@ -194,6 +197,12 @@ impl Method {
         self
     }
 
+    /// Marks a method that changes only the memory of a node.
+    pub(crate) const fn unreplicated(mut self) -> Self {
+        self.is_unreplicated = true;
+        self
+    }
+
     /// Marks a method that drains the changes of a filter.
     pub(crate) const fn drains(mut self) -> Self {
         self.drains_filter = true;
@@ -260,6 +269,15 @@ impl Method {
 }
 
 impl Method {
+    /// Returns whether a repetition needs the first result from the log. That of a transaction or of an account cheat
+    /// follows from the outcome of its write, and a filter keeps its own last delivery.
+    pub(crate) fn keeps_result(&self) -> bool {
+        self.concurrency == Concurrency::Alone
+            && !self.is_unreplicated
+            && !self.drains_filter
+            && self.access != Access::Names
+    }
+
     /// Calls the method with the JSON text of its parameters.
     pub(crate) async fn call(&self, call: Call, params: Option<&str>) -> RpcResult {
         let quota = Arc::clone(&call.caller.quota);

@@ -24,6 +24,27 @@ fn each_layer_imports_only_itself_and_those_below() {
     assert!(wrong.is_empty(), "{wrong:#?}");
 }
 
+/// A write that bypassed `context/writes.rs` would lack the id that makes a repetition harmless.
+#[test]
+fn no_method_writes_to_a_backend_directly() {
+    let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("methods");
+    for (file, _) in imports(&dir) {
+        let source: String = std::fs::read_to_string(&file)
+            .unwrap()
+            .split_whitespace()
+            .collect();
+        for bypass in [
+            "backend.write",
+            "main.write",
+            "backend.fork(",
+            "backend.refresh(",
+            "_dump(&*call.backend",
+        ] {
+            assert!(!source.contains(bypass), "{}: {bypass}", file.display());
+        }
+    }
+}
+
 #[test]
 fn every_form_of_an_import_is_found() {
     let source = "use crate::{\n    a::{b, c},\n    d,\n};\nuse super::{e};\n// crate::f\nfn g() { super::super::h::i() }";

@@ -50,7 +50,7 @@ const FORKS: u64 = 100;
 const CONTRACTS: u64 = 250;
 /// The share of runs with rare writes, in thousandths.
 const RARE: u64 = 300;
-/// The random stream that selects these runs, chosen so that no seed of `tests/regressions.rs` is among them.
+/// The random stream that selects these runs.
 const RARE_STREAM: u64 = 900;
 
 /// The share of runs on the Amsterdam hardfork, in thousandths.

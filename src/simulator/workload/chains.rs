@@ -106,7 +106,8 @@ impl ChainClients {
                 if let Err(problem) = clients.act(&process.replica, name, (kind, count)).await
                     && !problem.contains(crate::world::disk::BAD_READ)
                     && !problem.contains(crate::world::disk::POWER_LOSS)
-                    && !problem.contains("no room for the chain")
+                    && !(memory_bytes(process.owner.node) < u64::MAX
+                        && problem.contains("no room for the chain"))
                 {
                     invariants.violated(format!("node {}: {problem}", process.owner.node));
                 }

@@ -22,6 +22,8 @@ pub struct FoundryConfig {
     /// The table in `FOUNDRY_RPC_ENDPOINTS`, which comes before those of the files.
     endpoints: Option<Value>,
     problem: Option<String>,
+    /// Why some variables of `.env` may be missing.
+    env_problem: Option<String>,
 }
 
 /// Reads a file. An error names the line but does not quote it, because it may have an API key.
@@ -51,18 +53,15 @@ impl FoundryConfig {
         if !path.is_file() {
             return None;
         }
-        let variables = fs::read(project.join(".env")).unwrap_or_default();
         let mut config = Self {
             files: Vec::new(),
             profile: DEFAULT_PROFILE.to_owned(),
             variables: HashMap::new(),
             endpoints: None,
             problem: None,
+            env_problem: None,
         };
-        // As in Foundry, the first value of a variable counts.
-        for (name, value) in dotenvy::from_read_iter(without_bom(&variables)).flatten() {
-            config.variables.entry(name).or_insert(value);
-        }
+        config.add_variables(&project.join(".env"));
         config.add_file(path);
         if let Some(text) = config.variable("FOUNDRY_RPC_ENDPOINTS") {
             config.endpoints = text.parse().ok().filter(Value::is_table);
@@ -81,6 +80,40 @@ impl FoundryConfig {
             config.add_file(&base);
         }
         Some(config)
+    }
+
+    fn add_variables(&mut self, path: &Path) {
+        let bytes = fs::read(path).unwrap_or_default();
+        if bytes.contains(&0) {
+            self.env_problem = Some(format!("{} is not in UTF-8", path.display()));
+            return;
+        }
+        let text = String::from_utf8_lossy(without_bom(&bytes))
+            .replace("\r\n", "\n")
+            .replace('\r', "\n");
+        for variable in dotenvy::from_read_iter(text.as_bytes()) {
+            match variable {
+                // As in Foundry, the first value of a variable counts.
+                Ok((name, value)) => drop(self.variables.entry(name).or_insert(value)),
+                // The error quotes the file, which may have keys.
+                Err(dotenvy::Error::LineParse(quoted, _)) if self.env_problem.is_none() => {
+                    let line = text[..text.find(quoted.trim()).unwrap_or_default()]
+                        .split('\n')
+                        .count();
+                    self.env_problem = Some(format!(
+                        "{}:{line} cannot be parsed; check its quotes",
+                        path.display()
+                    ));
+                }
+                Err(_) => {}
+            }
+        }
+    }
+
+    /// Returns why a variable of `.env` may be missing.
+    #[doc(hidden)]
+    pub fn env_problem(&self) -> Option<&str> {
+        self.env_problem.as_deref()
     }
 
     fn add_file(&mut self, path: &Path) {

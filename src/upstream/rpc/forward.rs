@@ -2,7 +2,7 @@
 //!
 //! An unrecognized error is passed on if the server handles a simple call and then returns an error again.
 
-use super::{Endpoint, NO_VALUE, RpcCall, null, tries::Tries};
+use super::{Endpoint, NO_VALUE, RpcCall, dropped, null, tries::Tries};
 use crate::{
     batch::Reply,
     fault::{Fault, Kind, NO_BLOCK, says},
@@ -40,6 +40,10 @@ impl Endpoint {
                 None => (self.send_one(&call).await, None),
             };
             let mut fault = match reply {
+                Ok(json) if json.get() == "null" && dropped::reads_state(&call.method) => {
+                    tries.after_call(&dropped::fault()).await?;
+                    continue;
+                }
                 Ok(json)
                     if json.get() == "null"
                         && (exists || self.names_recent_hash(&call, at).await?) =>
@@ -52,6 +56,7 @@ impl Endpoint {
                 }
                 Ok(json) => {
                     self.record_success();
+                    let json = self.confirmed(&call, json).await?;
                     return self.with_recent_logs(&call, json, at).await;
                 }
                 Err(fault) => fault,
@@ -103,7 +108,7 @@ impl Endpoint {
         }
     }
 
-    async fn send_one(&self, call: &RpcCall) -> Reply {
+    pub(super) async fn send_one(&self, call: &RpcCall) -> Reply {
         let mut replies = self.send(std::slice::from_ref(call), &[0]).await;
         replies.pop().unwrap_or_else(|| Ok(null()))
     }

@@ -1,4 +1,4 @@
-//! Lets the calls of several clients share a request while they would all wait for a free connection.
+//! Lets the calls of several clients share a request while many requests are in flight, as for a batch of cold calls.
 //!
 //! *Invariant.* A shared request only ever brings results. A call without one is sent again by its own client, so the
 //! retries and the batch size never depend on the calls of others.
@@ -12,6 +12,9 @@ use std::{
     sync::{Arc, Weak},
 };
 use tokio::task::JoinSet;
+
+/// The time for which the first shared request waits for further calls.
+const GATHERING_STEP: std::time::Duration = std::time::Duration::from_millis(3);
 
 /// The requests that calls may still join. Predictions are slow, so they have their own.
 #[derive(Debug, Default)]
@@ -38,10 +41,15 @@ impl Queue {
 }
 
 impl Endpoint {
-    /// Does what [`Self::send`] does, in a request with other clients' calls if all connections are busy.
-    pub(super) async fn send_shared(&self, calls: &[RpcCall], open: &[usize]) -> Vec<Reply> {
+    /// Returns by how many a further request would exceed half of the connections.
+    fn crowding(&self) -> usize {
         // Each request holds a handle to the permits from its creation on.
-        let is_busy = Arc::strong_count(&self.permits) > REQUESTS_MAX;
+        Arc::strong_count(&self.permits).saturating_sub(REQUESTS_MAX / 2)
+    }
+
+    /// Does what [`Self::send`] does, in a request with other clients' calls if many connections are busy.
+    pub(super) async fn send_shared(&self, calls: &[RpcCall], open: &[usize]) -> Vec<Reply> {
+        let is_busy = self.crowding() > 0;
         let size = self.batch.lock().size() as usize;
         if is_busy && open.len() <= size / 2 {
             let own: Vec<_> = open.iter().map(|at| calls[*at].clone()).collect();
@@ -92,11 +100,17 @@ impl Endpoint {
         }));
         let (to_send, sent) = (Arc::clone(&queue), Arc::clone(&queue));
         let mut task = JoinSet::new();
-        task.spawn(self.exchange(move || {
+        // The fewer connections are left, the longer each one collects calls, so that a burst fits into one round trip.
+        let pause = GATHERING_STEP * self.crowding().min(REQUESTS_MAX / 2) as u32;
+        let exchange = self.exchange(move || {
             let mut queue = to_send.lock();
             queue.is_sent = true;
             body(&queue.calls, &queue.ids())
-        }));
+        });
+        task.spawn(async move {
+            tokio::time::sleep(pause).await;
+            exchange.await
+        });
         let replies = async move {
             let response = task.join_next().await?.ok()??.ok()?;
             let ids = sent.lock().ids();

@@ -24,7 +24,7 @@ async fn calls_that_wait_for_a_connection_share_a_request() {
     }))
     .await;
     read_apart(&client).await;
-    assert_eq!(seen.lock().unwrap().len(), 17);
+    assert_eq!(seen.lock().unwrap().len(), 9);
 }
 
 #[tokio::test]

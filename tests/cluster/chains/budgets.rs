@@ -300,3 +300,39 @@ async fn the_list_the_status_and_the_metrics_show_what_a_chain_costs() {
     );
     assert_eq!(page.matches("{chain=").count(), 5 * 32);
 }
+
+#[tokio::test]
+async fn a_chain_that_is_watched_at_a_follower_keeps_mining_while_others_fill_the_memory() {
+    let cluster = Cluster::start(&Options {
+        cluster: "chains_memory_bytes_max = 1_600_000",
+        ..Options::default()
+    })
+    .await;
+    cluster.lead(0).await;
+    let (leader, follower) = (&cluster.nodes[0], &cluster.nodes[1]);
+    leader
+        .ask("chain_create", json!([{"name": "a", "blockTime": 0.2}]))
+        .await;
+    // A branch holds its chain at one member, as a socket does.
+    at(follower.rpc, "/chain/a")
+        .await
+        .ask("branch_create", json!([{"name": "b"}]))
+        .await;
+    for number in 0..6 {
+        leader
+            .ask("chain_create", json!([{"name": format!("c{number}")}]))
+            .await;
+        at(leader.rpc, &format!("/chain/c{number}"))
+            .await
+            .ask("anvil_setCode", large_code(number))
+            .await;
+    }
+    // The list does not count as a use of the chain.
+    let listed_height = async || {
+        follower.ask("chain_list", json!([])).await[0]["blockNumber"]
+            .as_u64()
+            .unwrap()
+    };
+    let before = listed_height().await;
+    assert!(eventually(async || listed_height().await > before + 5).await);
+}

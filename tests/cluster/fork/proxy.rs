@@ -53,6 +53,9 @@ impl Request {
 
 type Rule = Arc<dyn Fn(&Request) -> Delivery + Send + Sync>;
 
+/// Changes the responses to the calls of a request.
+type Editor = Arc<dyn Fn(&[Value], &mut [Value]) + Send + Sync>;
+
 /// The proxy.
 pub(super) struct Proxy {
     address: SocketAddr,
@@ -62,6 +65,7 @@ pub(super) struct Proxy {
 struct State {
     to: u16,
     rule: Mutex<Rule>,
+    editor: Mutex<Option<Editor>>,
     requests: Mutex<Vec<Request>>,
     /// The requests in flight, and how often their number rose from zero.
     flying: Mutex<(usize, usize)>,
@@ -76,6 +80,7 @@ impl Proxy {
         let state = Arc::new(State {
             to,
             rule: Mutex::new(rule),
+            editor: Mutex::default(),
             requests: Mutex::default(),
             flying: Mutex::default(),
         });
@@ -117,6 +122,12 @@ impl Proxy {
         *self.state.rule.lock().unwrap() = Arc::new(rule);
     }
 
+    /// Changes the responses that the proxy passes on from now on.
+    #[allow(dead_code, reason = "the benchmark changes none")]
+    pub(super) fn edit(&self, editor: impl Fn(&[Value], &mut [Value]) + Send + Sync + 'static) {
+        *self.state.editor.lock().unwrap() = Some(Arc::new(editor));
+    }
+
     /// Drops the connection of every later request.
     pub(super) fn cut(&self) {
         self.rule(|_| Delivery::Cut);
@@ -141,6 +152,18 @@ impl Drop for Flight<'_> {
     }
 }
 
+fn edited(state: &State, request: &Request, body: Vec<u8>) -> Vec<u8> {
+    let Some(editor) = state.editor.lock().unwrap().clone() else {
+        return body;
+    };
+    let mut body: Value = serde_json::from_slice(&body).unwrap();
+    match &mut body {
+        Value::Array(responses) => editor(&request.calls, responses),
+        response => editor(&request.calls, std::slice::from_mut(response)),
+    }
+    body.to_string().into_bytes()
+}
+
 async fn serve(client: TcpStream, state: Arc<State>) {
     let mut client = BufReader::new(client);
     let mut network = None;
@@ -161,7 +184,7 @@ async fn serve(client: TcpStream, state: Arc<State>) {
                     return;
                 };
                 match connection.post(&body).await {
-                    Ok(response) => (200, response),
+                    Ok(response) => (200, edited(&state, &request, response)),
                     Err(_) => return,
                 }
             }

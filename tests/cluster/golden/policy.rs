@@ -57,15 +57,14 @@ async fn the_settings_in_a_log_and_a_backup_of_0_5_0_are_read() {
             .unwrap()
             .starts_with(b"PRALINE BACKUP 4\n")
     );
-    let mut restored = Running::start(cluster.dir(), 1, &["--restore=chain.backup"]).await;
-    let settings = restored.ask("cluster_identity", json!([])).await["settings"].take();
-    assert_eq!(
-        [
-            &settings["storage.keep_history"],
-            &settings["chains.staging.keep_history"]
-        ],
-        ["10", "100000"]
-    );
+    let restored = Running::start(cluster.dir(), 1, &["--restore=chain.backup"]).await;
+    let printed = restored.stop().await;
+    for window in [
+        "`storage.keep_history` of 10 ",
+        "`chains.staging.keep_history` of 100000 ",
+    ] {
+        assert!(printed.contains(window), "{printed}");
+    }
 }
 
 #[tokio::test]

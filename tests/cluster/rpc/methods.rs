@@ -1,7 +1,7 @@
 //! Calls every method once on a follower of a real cluster, and checks its effect on the two other nodes. The table in
 //! `methods.txt` must have all methods.
 
-use crate::harness::{Cluster, Node, eventually, quantity};
+use crate::harness::{Cluster, Connection, Node, eventually, quantity};
 use praline::rpc::method_names;
 use serde_json::{Value, json};
 use std::{
@@ -68,6 +68,8 @@ struct Bench {
     names: BTreeMap<&'static str, String>,
     /// The number of lines so far.
     count: u64,
+    /// Whether each write is repeated with its key at another member.
+    repeats: bool,
 }
 
 fn text(value: &Value) -> String {
@@ -101,6 +103,7 @@ impl Bench {
             asked,
             names: BTreeMap::new(),
             count: 0,
+            repeats: false,
         };
         bench.prepare().await;
         bench
@@ -255,6 +258,9 @@ impl Bench {
             self.names.insert(name, text(&response));
             return;
         }
+        if self.repeats {
+            return self.repeat(row, params).await;
+        }
         let (word, rest) = row.check.split_once(' ').unwrap_or((row.check, ""));
         match word {
             "same" => {
@@ -279,6 +285,51 @@ impl Bench {
                 self.changes(row.method, params, row.check).await;
             }
         }
+    }
+
+    /// Repeats a call that has written to the log, after another client's block.
+    async fn repeat(&self, row: &Row, params: Value) {
+        let is_local = ["branch_", "chaos_"]
+            .iter()
+            .any(|prefix| row.method.starts_with(prefix));
+        if is_local && row.method != "chaos_setFinality" {
+            return;
+        }
+        let keyed = async |node: &Node| {
+            let connection = Connection::open(node.rpc).await.unwrap();
+            let mut connection =
+                connection.with_header(&format!("Idempotency-Key: {}", self.count));
+            connection
+                .call(row.method, params.clone())
+                .await
+                .map_err(|error| error.to_string())
+        };
+        let entries = async || {
+            self.node()
+                .call_until_leader("eth_blockNumber", json!([]))
+                .await;
+            self.ask("cluster_status", json!([])).await["appliedIndex"].take()
+        };
+        let (before, first) = (entries().await, keyed(self.node()).await);
+        assert_eq!(
+            first.is_err(),
+            row.check.starts_with("error"),
+            "{row:?}: {first:?}"
+        );
+        if entries().await == before {
+            return;
+        }
+        // Later rows need the pool and the head as they are.
+        let snapshot = self.ask("evm_snapshot", json!([])).await;
+        self.ask("evm_mine", json!([])).await;
+        let before = entries().await;
+        assert_eq!(keyed(self.others().next().unwrap()).await, first, "{row:?}");
+        // A filter's notices change no chain.
+        assert!(
+            entries().await == before || row.method.contains("Filter"),
+            "{row:?} has written again"
+        );
+        self.ask("evm_revert", json!([snapshot])).await;
     }
 
     async fn refused(&self, row: &Row, params: &Value, code: &str) {
@@ -357,4 +408,13 @@ async fn every_method_on_a_follower_is_seen_on_the_two_other_nodes() {
         writeln!(done, "{}", row.method).unwrap();
     }
     assert!(done.lines().count() > 200, "{done}");
+}
+
+#[tokio::test]
+async fn every_write_that_is_repeated_with_its_key_has_the_same_result_and_no_effect() {
+    let mut bench = Bench::new(Cluster::three().await).await;
+    bench.repeats = true;
+    for row in rows() {
+        bench.run(&row).await;
+    }
 }

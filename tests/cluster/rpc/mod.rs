@@ -8,3 +8,4 @@ mod frameworks;
 mod habits;
 pub(crate) mod methods;
 mod personas;
+mod races;

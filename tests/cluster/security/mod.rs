@@ -3,6 +3,7 @@
 mod abuse;
 mod contracts;
 mod door;
+mod full_memory;
 mod limits;
 mod memory;
 mod secrets;

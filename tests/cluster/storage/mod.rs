@@ -7,6 +7,7 @@ mod identity;
 mod pruning;
 mod ranges;
 mod replay;
+mod restores;
 mod reverts;
 mod snapshots;
 mod starts;

@@ -3,7 +3,7 @@
 //! [`Write`], [`Body`] and [`Cheat`] are released types and the log's format, so they never grow. A new
 //! kind is a variant of [`Extension`]. It reaches the leader as a [`Command`], and is logged in an [`Envelope`].
 
-use super::{Body, Cheat, CodecError, Entry, Write};
+use super::{Body, Cheat, CodecError, Entry, Intent, Write};
 use crate::{
     Applied, ApplyError, BlockRules, Chain, Rejection,
     appendix::identity::Identity,
@@ -106,6 +106,12 @@ pub enum Extension {
     /// Replaces the configured default gas price, in wei.
     #[doc(hidden)]
     SetDefaultGasPrice(u64),
+    /// Asks the leader to compute a write. The log has only that write.
+    #[doc(hidden)]
+    Intent(Intent),
+    /// Asks the leader to keep a [memo](crate::memo) with the request. The log has only the outcomes that store it.
+    #[doc(hidden)]
+    Memo(Bytes),
 }
 
 /// A change that a node sends to the leader.
@@ -120,6 +126,12 @@ pub enum Command {
 impl From<Write> for Command {
     fn from(write: Write) -> Self {
         Self::Write(write)
+    }
+}
+
+impl From<Extension> for Command {
+    fn from(extension: Extension) -> Self {
+        Self::Extension(extension)
     }
 }
 
@@ -228,6 +240,8 @@ impl Envelope {
                 | Extension::SetHabits(_)
                 | Extension::SetDefaultGasPrice(_)
                 | Extension::KeepOutcomes(_)
+                | Extension::Intent(_)
+                | Extension::Memo(_)
                 | Extension::Catalogue(_),
             ) => false,
             Some(Extension::Policy(change)) => change.has_cheats(),
@@ -258,11 +272,13 @@ impl Chain {
             | Extension::Notice(_)
             | Extension::SetHabits(_)
             | Extension::SetDefaultGasPrice(_)
+            | Extension::Memo(_)
             | Extension::Contracts(_) => Ok(()),
             Extension::Reorg(_) | Extension::FreeCodes(_) | Extension::KeepOutcomes(_) => Err(
                 Rejection::InvalidValue("only the leader makes this entry".to_owned()),
             ),
             Extension::Chaos(step) => self.check_chaos(step),
+            Extension::Intent(intent) => intent.resolve(self, None).map(drop),
             Extension::Mocks(change) => self.check_mocks(change),
             Extension::Catalogue(change) => self.check_catalogue(change),
             Extension::Policy(change) => self.check_policy(change),
@@ -296,7 +312,11 @@ impl Chain {
         let Applied { chain, changes, .. } = &mut applied;
         match extension {
             Extension::Identity(identity) => chain.keep_identity(identity),
-            Extension::Contracts(_) | Extension::Traces(_) | Extension::Notice(_) => {}
+            Extension::Contracts(_)
+            | Extension::Traces(_)
+            | Extension::Notice(_)
+            | Extension::Intent(_)
+            | Extension::Memo(_) => {}
             Extension::AccountCheats(cheats) => {
                 for cheat in cheats {
                     chain.apply_account_cheat(cheat, changes)?;

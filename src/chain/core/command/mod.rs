@@ -6,6 +6,7 @@
 mod codec;
 mod envelope;
 mod fork;
+mod intent;
 pub mod load;
 pub(crate) mod origin;
 mod protocol;
@@ -33,6 +34,8 @@ use std::sync::Arc;
 pub use codec::CodecError;
 pub use envelope::{Command, Envelope, Extension};
 pub use fork::{ForkBase, ForkPoint, LiveNetwork};
+#[doc(hidden)]
+pub use intent::Intent;
 pub use protocol::Requirement;
 pub use start::{SettingsChange, StartStep};
 

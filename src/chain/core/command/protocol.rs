@@ -133,6 +133,8 @@ impl Command {
             Self::Extension(Extension::SetDefaultGasPrice(_)) => {
                 since(6, "change the default gas price")
             }
+            Self::Extension(Extension::Intent(_)) => since(6, "compute a change as the leader"),
+            Self::Extension(Extension::Memo(_)) => since(6, "remember the result of a call"),
             Self::Extension(Extension::Policy(_)) => since(5, "change the settings of a chain"),
             Self::Extension(Extension::RefreshOnward(_)) => {
                 since(5, "keep the height of a fork that moves")
@@ -168,6 +170,8 @@ impl Command {
                 | Extension::Catalogue(_)
                 | Extension::SetHabits(_)
                 | Extension::SetDefaultGasPrice(_)
+                | Extension::Intent(_)
+                | Extension::Memo(_)
                 | Extension::Policy(_)
                 | Extension::Refresh(_)
                 | Extension::RefreshOnward(_),

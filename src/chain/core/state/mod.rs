@@ -39,6 +39,7 @@ pub use overlay::StateOverlay;
 pub(crate) use overlay::Unknown;
 #[doc(hidden)]
 pub use size::StateSize;
+pub(crate) use size::unshared_bytes;
 pub use witness::Touched;
 
 /// A value that is absent from a state although something refers to it.

@@ -17,6 +17,20 @@ pub struct StateSize {
     code_bytes: usize,
 }
 
+/// Returns the memory of an older state that a newer one does not share.
+pub(crate) fn unshared_bytes(older: &State, newer: &State) -> usize {
+    let (empty, mut bytes) = (Trie::default(), 0);
+    older.accounts.compare(&newer.accounts, &mut |old, new| {
+        let Some(old) = old else { return };
+        bytes += ACCOUNT_BYTES;
+        let storage = new.map_or(&empty, |account| &account.storage);
+        old.storage.compare(storage, &mut |old, _| {
+            bytes += SLOT_BYTES * usize::from(old.is_some());
+        });
+    });
+    bytes
+}
+
 impl StateSize {
     /// Returns the approximate memory of a state, bytes.
     pub fn measure(&mut self, state: &State) -> usize {

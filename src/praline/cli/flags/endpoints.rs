@@ -56,10 +56,17 @@ fn with_values(name: &str, url: &str, configs: &[FoundryConfig]) -> Result<Strin
         |variable: &str| value(variable).filter(|text| !text.is_empty() || url.contains("://"));
     with_variables(url, value)
         .map(|url| with_scheme(&url))
-        .map_err(|variable| EndpointError::Variable {
-            name: name.to_owned(),
-            variable: variable.to_owned(),
-        })
+        .map_err(
+            |variable| match configs.iter().find_map(FoundryConfig::env_problem) {
+                Some(problem) => EndpointError::Unreadable(format!(
+                    "`{name}` in foundry.toml needs the variable {variable}, but {problem}"
+                )),
+                None => EndpointError::Variable {
+                    name: name.to_owned(),
+                    variable: variable.to_owned(),
+                },
+            },
+        )
 }
 
 /// The URLs of a network, or why it has none.

@@ -96,7 +96,7 @@ pub(crate) async fn start(
         config.secret_key(member)?;
     }
     set_blocking_runner(run_long);
-    (config.chains.memory_bytes_max).get_or_insert_with(|| super::memory::for_chains(slots.len()));
+    super::memory::scale_defaults(&mut config, slots.len());
     let has_peers = slots.iter().any(|slot| slot.listeners.peer.is_some());
     let mut shared = Shared {
         engine: EngineThread::start(has_peers).map_err(NodeError::Threads)?,

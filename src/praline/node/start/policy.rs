@@ -27,6 +27,9 @@ pub(super) fn declaration(
         mnemonic == Mnemonic::Unnamed && phrase == Some(DEFAULT_MNEMONIC);
     declaration.is_added = !members.iter().copied().any(is_initial_member);
     declaration.members = members;
+    for (name, in_file) in &config.replaced_windows {
+        declaration.mark_flag(name, in_file.map(|window| window.to_string()).into());
+    }
     declaration
 }
 

@@ -9,15 +9,20 @@ use crate::{
         ledger::{ChainCost, RESERVE_SHARE},
         named::NamedChain,
     },
+    environment::Environment,
     shared::Shared,
 };
 use parking_lot::MutexGuard;
 use praline_chain::{Rejection, archive::StoreError};
 use praline_types::task::block_in_place;
 use std::sync::atomic::Ordering::Relaxed;
+use std::{sync::Arc, time::Duration};
 
 /// The spare memory of a chain that is worth a flush.
 const SPARE_BYTES_MIN: usize = 256 << 10;
+
+/// The time for which a report of a watched chain counts. Members repeat it each second.
+const WATCH_TIME: Duration = Duration::from_secs(4);
 
 const MEMORY: fn(&ChainCost) -> u64 = |cost| cost.memory_bytes;
 const DISK: fn(&ChainCost) -> u64 = |cost| cost.disk_bytes;
@@ -68,10 +73,39 @@ impl ChainSet {
         }
     }
 
+    /// Returns whether a client of this member has a request, a socket, a branch or a filter on a chain.
+    pub(in crate::chains) fn is_in_use(&self, chain: &NamedChain) -> bool {
+        chain.is_held() || self.host().is_some_and(|host| host.needs(chain))
+    }
+
+    /// Keeps a chain awake for a while, because another member's clients wait for its blocks.
+    pub(crate) async fn watch(
+        self: &Arc<Self>,
+        main: &Arc<Shared>,
+        number: u64,
+        environment: &dyn Environment,
+    ) {
+        let Ok(chain) = self
+            .wake(main, (number, super::Need::Always), environment)
+            .await
+        else {
+            return;
+        };
+        chain.marks.is_used.store(true, Relaxed);
+        chain.marks.watches.fetch_add(1, Relaxed);
+        let (chain, pause) = (Arc::downgrade(&*chain), environment.sleep(WATCH_TIME));
+        environment.spawn(Box::pin(async move {
+            pause.await;
+            if let Some(chain) = chain.upgrade() {
+                chain.marks.watches.fetch_sub(1, Relaxed);
+            }
+        }));
+    }
+
     /// Stores a chain and removes it from the memory, unless it is in use.
     fn evict(&self, _opening: &MutexGuard<'_, ()>, chain: &NamedChain) -> Result<(), StoreError> {
-        let must_stay = || chain.is_held() || self.host().is_some_and(|host| host.needs(chain));
-        if !chain.shared.policy.is_on_demand() || must_stay() {
+        let is_watched_elsewhere = chain.marks.watches.load(Relaxed) > 0;
+        if !chain.shared.policy.is_on_demand() || is_watched_elsewhere || self.is_in_use(chain) {
             return Ok(());
         }
         let Some(_applier) = chain.applier.try_lock() else {

@@ -25,9 +25,9 @@ use std::{
 };
 
 pub(crate) const METHODS: &[Method] = methods![
-    cheat "branch_create" => create;
-    cheat "branch_reset" => reset;
-    cheat "branch_delete" => delete;
+    cheat unreplicated "branch_create" => create;
+    cheat unreplicated "branch_reset" => reset;
+    cheat unreplicated "branch_delete" => delete;
     read "branch_list" => list;
 ];
 

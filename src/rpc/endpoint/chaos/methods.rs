@@ -18,10 +18,10 @@ use praline_chain::command::Cheat;
 use std::sync::Arc;
 
 pub(crate) const METHODS: &[Method] = methods![
-    send alone "chaos_create" => create;
-    send alone "chaos_set" => set;
-    send alone "chaos_next" => next;
-    send alone "chaos_delete" => delete;
+    send alone unreplicated "chaos_create" => create;
+    send alone unreplicated "chaos_set" => set;
+    send alone unreplicated "chaos_next" => next;
+    send alone unreplicated "chaos_delete" => delete;
     read "chaos_list" => list;
     read "chaos_journal" => journal;
     read "chaos_check" => check;

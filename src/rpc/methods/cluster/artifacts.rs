@@ -94,7 +94,7 @@ async fn publish(call: Call, mut publication: Publication) -> RpcResult {
     };
     let additions = call.run(select).await?;
     let added = additions.contracts();
-    additions.write(&*main).await?;
+    additions.write(&call.writer_of(main)?).await?;
     Ok(Json::object(|o| o.number("added", added)))
 }
 
@@ -104,6 +104,8 @@ async fn forget(call: Call) -> RpcResult {
     main.read().await?;
     let removed = main.archive().remembered_size()?.contracts;
     let change = Arc::new(ContractsChange::Forget);
-    main.write_extension(Extension::Contracts(change)).await?;
+    call.writer_of(main)?
+        .write_extension(Extension::Contracts(change))
+        .await?;
     Ok(Json::object(|o| o.number("removed", removed)))
 }

@@ -20,14 +20,14 @@ use praline_types::MemberId;
 use std::{sync::Arc, time::Duration};
 
 pub(super) const METHODS: &[Method] = methods![
-    admin "cluster_partition" => partition;
-    admin "cluster_heal" => heal;
-    admin "cluster_delay" => delay;
-    admin "cluster_drop" => lose;
-    admin "cluster_pause" => pause;
-    admin "cluster_resume" => resume;
-    admin "cluster_kill" => kill;
-    admin "cluster_rpcFault" => rpc_fault;
+    admin unreplicated "cluster_partition" => partition;
+    admin unreplicated "cluster_heal" => heal;
+    admin unreplicated "cluster_delay" => delay;
+    admin unreplicated "cluster_drop" => lose;
+    admin unreplicated "cluster_pause" => pause;
+    admin unreplicated "cluster_resume" => resume;
+    admin unreplicated "cluster_kill" => kill;
+    admin unreplicated "cluster_rpcFault" => rpc_fault;
     read "cluster_faults" => list;
 ];
 

@@ -28,9 +28,8 @@ async fn import(call: Call, bytes: Bytes) -> RpcResult {
         Ok(blocks)
     };
     let blocks = call.run(decode).await?;
-    let backend = &*call.backend;
-    let imported = import_blocks(backend, &blocks).await?;
-    let chain = backend.local();
+    let imported = import_blocks(&call.writer()?, &blocks).await?;
+    let chain = call.backend.local();
     Ok(Json::object(|o| {
         o.number("imported", imported.added);
         o.number("known", imported.existing);

@@ -10,7 +10,7 @@ use praline_replica::faults::{Control, Report};
 use std::sync::Arc;
 
 pub(super) const METHODS: &[Method] = methods![
-    admin "cluster_restart" => restart;
+    admin unreplicated "cluster_restart" => restart;
 ];
 
 /// Restarts a member with its data, and returns when it accepts requests.

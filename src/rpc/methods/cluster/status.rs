@@ -14,12 +14,13 @@ use crate::{
     },
     protocol::{
         error::RpcError,
-        format::{Json, Object, entry, entry_fields},
+        format::{Json, List, Object, entry, entry_fields, write_text},
         params::Anything,
         response::too_large,
     },
 };
 use alloy::{eips::BlockId, primitives::hex};
+use praline_chain::policy::{Policy, history, names};
 use praline_chain::{
     command::{Outcome, Write},
     dump::FactsFile,
@@ -103,6 +104,9 @@ pub(crate) fn status_json(context: &Context) -> Json {
         );
         super::faults::own(o, "faults", context.node.faults.as_deref());
         o.number("firstBlock", first_block(&*context.backend));
+        o.list("history", |list| {
+            history_windows(list, chain.policy(), &status);
+        });
         o.number("snapshots", chain.snapshot_count());
         usage_fields(o, &context.node.usage);
         // The constant keeps named chains out of the node for tabs.
@@ -113,6 +117,27 @@ pub(crate) fn status_json(context: &Context) -> Json {
             o.object("chains", |o| chain_fields(o, &totals));
         }
     })
+}
+
+/// Lists the windows of history that are in force, each with the members that have set it.
+fn history_windows(list: &mut List<'_>, policy: &Policy, status: &ClusterStatus) {
+    for (name, value, members) in policy
+        .mentioned()
+        .filter(|(name, ..)| history::is_window(name))
+    {
+        if value.is_null() && name != names::KEEP_BLOCKS {
+            continue;
+        }
+        Object::write(list.next(), |o| {
+            o.text("setting", name);
+            o.text("keeps", value.as_str().unwrap_or("all"));
+            o.list("setBy", |list| {
+                for member in members.iter().filter_map(|id| member(status, *id)) {
+                    write_text(list.next(), &member.member.name);
+                }
+            });
+        });
+    }
 }
 
 fn chain_fields(o: &mut Object<'_>, totals: &ChainTotals) {

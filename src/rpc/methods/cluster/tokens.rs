@@ -1,10 +1,7 @@
 //! `cluster_createToken` and related methods: bearer tokens that grant a role.
 
 use crate::{
-    context::{
-        call::{Call, RpcResult},
-        host::random,
-    },
+    context::call::{Call, RpcResult},
     methods::table::{Method, methods},
     protocol::{
         error::RpcError,
@@ -67,7 +64,7 @@ fn refuse_branch(call: &Call) -> Result<(), RpcError> {
 async fn create(call: Call, NewToken { name, role, only }: NewToken) -> RpcResult {
     refuse_branch(&call)?;
     tokens::check_name(&name).map_err(RpcError::invalid_params)?;
-    let secret = tokens::secret(random(&*call.node.host)?);
+    let secret = tokens::secret(call.random().await?);
     let token = Token::new(name.clone(), role, &secret);
     match only {
         Some(_) if role == Role::Admin => {
@@ -76,11 +73,10 @@ async fn create(call: Call, NewToken { name, role, only }: NewToken) -> RpcResul
             ));
         }
         Some(scope) => {
-            call.backend
-                .write_extension(Extension::Catalogue(
-                    CatalogueChange::Token(token, scope).into(),
-                ))
-                .await?
+            call.write(Extension::Catalogue(
+                CatalogueChange::Token(token, scope).into(),
+            ))
+            .await?
         }
         None => call.write(Write::Token(TokenChange::Create(token))).await?,
     };

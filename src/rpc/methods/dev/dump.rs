@@ -136,9 +136,9 @@ async fn load_state(call: Call, bytes: Bytes) -> RpcResult {
     let dump = call.run(work).await?;
     let had_snapshots = has_snapshots(&call.backend.local());
     if call.node.persona().merges_dumps {
-        merge_dump(&*call.backend, &dump).await?;
+        merge_dump(&call.writer()?, &dump).await?;
     } else {
-        load_dump(&*call.backend, &dump).await?;
+        load_dump(&call.writer()?, &dump).await?;
     }
     let chain = call.backend.local();
     if had_snapshots && !has_snapshots(&chain) {

@@ -25,7 +25,7 @@ use alloy::{
     sol_types::{SolCall as _, SolValue as _},
 };
 use praline_chain::{
-    command::Cheat,
+    command::{Cheat, Extension, Intent},
     evm::call::{CallContext, call as run_call, create_access_list},
     view::View,
 };
@@ -115,12 +115,25 @@ async fn write(
         // This is anvil's text.
         RpcError::server(format!("Unable to set ERC20 {what}, no slot found"))
     })?;
-    let cheat = Cheat::SetStorageAt {
-        address: token,
-        slot,
-        value,
+    let written = match amount {
+        Amount::Added(amount) => {
+            call.write(Extension::Intent(Intent::AddToSlot {
+                address: token,
+                slot,
+                amount,
+            }))
+            .await
+        }
+        _ => {
+            call.cheat(Cheat::SetStorageAt {
+                address: token,
+                slot,
+                value,
+            })
+            .await
+        }
     };
-    call.cheat(cheat).await.map(drop)
+    written.map(drop)
 }
 
 /// Finds the slot that determines the result of a call, and returns it with its new value.

@@ -101,7 +101,7 @@ async fn node_info(call: Call) -> RpcResult {
 }
 
 /// Identifies a chain's history. Hardhat Ignition discards its journal when the id changes.
-fn instance_id(call: &Call, chain: &Chain) -> B256 {
+pub(super) fn instance_id(call: &Call, chain: &Chain) -> B256 {
     let cluster = call.backend.cluster_id().unwrap_or_default();
     chain.instance_id(cluster, call.branch_started.as_nanos())
 }

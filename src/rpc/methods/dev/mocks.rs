@@ -85,6 +85,6 @@ async fn list(call: Call, address: Option<Address>) -> RpcResult {
 
 async fn write(call: &Call, change: MockChange) -> RpcResult {
     let extension = Extension::Mocks(change);
-    call.backend.write_extension(extension).await?;
+    call.write(extension).await?;
     Ok(call.nothing())
 }

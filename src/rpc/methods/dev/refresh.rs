@@ -6,6 +6,7 @@ use crate::{
 };
 use alloy::primitives::{B256, U256};
 use praline_chain::refresh::{Conflict, Field};
+use praline_replica::api::Backend as _;
 use praline_replica::upstream::ForkTarget;
 use serde_json::{Value, json};
 
@@ -21,7 +22,7 @@ pub(super) async fn refresh(call: &Call, target: ForkTarget, is_dry: bool) -> Rp
             "`keepChanges` stays on the fork's URL; change that with `anvil_setRpcUrl` first",
         ));
     }
-    let report = call.backend.refresh(target.block, is_dry).await?;
+    let report = call.writer()?.refresh(target.block, is_dry).await?;
     if let Some([from, to]) = report.hardforks.filter(|_| !is_dry) {
         tracing::warn!(
             "the fork's rules have changed from {} to {}",

@@ -15,11 +15,11 @@ use crate::{
 use alloy::{primitives::Bytes, rpc::types::TransactionRequest};
 use praline_chain::{
     Rejection,
-    command::{Cheat, ReorgTransaction, Write},
+    command::{Cheat, Extension, Intent, ReorgTransaction, Write},
     transaction::SignedTransaction,
 };
 use praline_replica::{
-    api::WriteError,
+    api::{Backend as _, WriteError},
     upstream::{ForkTarget, UpstreamError},
 };
 use serde_json::value::RawValue;
@@ -30,7 +30,7 @@ pub(super) const METHODS: &[Method] = methods![
     cheat "anvil_rollback" => rollback;
     cheat "debug_setHead" => set_head;
     cheat secret "anvil_reset" | "hardhat_reset" => reset;
-    admin secret "anvil_setRpcUrl" => set_rpc_url;
+    admin secret unreplicated "anvil_setRpcUrl" => set_rpc_url;
 ];
 
 /// The transactions of the replacement blocks, each with the index of its block.
@@ -117,13 +117,14 @@ async fn rollback(call: Call, depth: Option<Number<u64>>) -> RpcResult {
 /// Removes the blocks after `number`.
 async fn set_head(call: Call, Number(number): Number<u64>) -> RpcResult {
     let head = call.chain().await?.head().header.number;
-    let depth = head.checked_sub(number).ok_or_else(|| {
-        RpcError::invalid_argument(
+    if number > head {
+        return Err(RpcError::invalid_argument(
             0,
             format!("block {number} is after the newest block {head}"),
-        )
-    })?;
-    call.cheat(Cheat::Rollback { depth }).await?;
+        ));
+    }
+    call.write(Extension::Intent(Intent::SetHead(number)))
+        .await?;
     Ok(Json::null())
 }
 
@@ -187,13 +188,14 @@ async fn reset(call: Call, options: Option<ResetOptions>) -> RpcResult {
     let Some(target) = options.target else {
         return call.done(Cheat::Reset).await;
     };
-    if target.url.is_some() {
+    if let Some(url) = &target.url {
         check_url(&call, "anvil_reset with `jsonRpcUrl`")?;
+        refuse_own_url(&call, url).await?;
     }
     // viem's `reset()` always sends `forking`, even if it is empty.
     let names_nothing = target.url.is_none() && target.block.is_none();
     let may_stay_plain = names_nothing && call.chain().await?.fork().is_none();
-    match call.backend.fork(target).await {
+    match call.writer()?.fork(target).await {
         Err(WriteError::Rejected(Rejection::Upstream { reason, .. }))
             if may_stay_plain && reason == UpstreamError::NoUrl.to_string() =>
         {
@@ -214,9 +216,36 @@ fn check_url(call: &Call, what: &str) -> Result<(), RpcError> {
     Ok(())
 }
 
+/// Refuses a URL that leads back to this chain, where each read of a missing value would wait for itself.
+async fn refuse_own_url(call: &Call, url: &str) -> Result<(), RpcError> {
+    // Other chains refuse every new URL, and must not contact it.
+    let is_main = call.branch.is_none() && call.named.is_none();
+    let Some(upstream) = call
+        .backend
+        .upstream()
+        .filter(|upstream| is_main && !upstream.uses(url))
+    else {
+        return Ok(());
+    };
+    let chain = call.chain().await?;
+    // The branch of a fork fetches its values through the URL of its parent.
+    let parent = url
+        .split_once("/branch/")
+        .filter(|_| chain.fork().is_some())
+        .map_or(url, |(parent, _)| parent);
+    if upstream.instance_at(parent.to_owned()).await == Some(super::info::instance_id(call, &chain))
+    {
+        return Err(RpcError::invalid_params(
+            "this URL leads to the chain itself, which cannot be its own upstream network; to return to an earlier state, use `evm_snapshot` and `evm_revert`, or `anvil_reset` without `jsonRpcUrl`",
+        ));
+    }
+    Ok(())
+}
+
 /// Changes the URL of the upstream node.
 async fn set_rpc_url(call: Call, url: String) -> RpcResult {
     check_url(&call, "anvil_setRpcUrl")?;
+    refuse_own_url(&call, &url).await?;
     call.backend.set_upstream_url(url).await?;
     Ok(Json::null())
 }

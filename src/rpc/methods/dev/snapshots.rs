@@ -77,7 +77,7 @@ async fn drop_snapshot(
         .any(|(id, ..)| (first..=last).contains(&id));
     if exists {
         let extension = Extension::DropSnapshots { first, last };
-        call.backend.write_extension(extension).await?;
+        call.write(extension).await?;
     }
     Ok(Json::bool(exists))
 }

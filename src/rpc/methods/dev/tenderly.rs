@@ -75,9 +75,7 @@ async fn change_all(
     cheat: impl Fn(Address) -> Cheat,
 ) -> RpcResult {
     let cheats = accounts.0.into_iter().map(cheat).collect();
-    call.backend
-        .write_extension(Extension::AccountCheats(cheats))
-        .await?;
+    call.write(Extension::AccountCheats(cheats)).await?;
     head_hash(call).await
 }
 

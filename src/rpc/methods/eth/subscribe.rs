@@ -16,8 +16,8 @@ use alloy::primitives::B256;
 use std::sync::Arc;
 
 pub(super) const METHODS: &[Method] = methods![
-    read alone "eth_subscribe" => subscribe;
-    read alone "eth_unsubscribe" => unsubscribe;
+    read alone unreplicated "eth_subscribe" => subscribe;
+    read alone unreplicated "eth_unsubscribe" => unsubscribe;
 ];
 
 async fn subscribe(call: Call, topic: String, options: Option<Anything>) -> RpcResult {

@@ -170,6 +170,12 @@ fn has_long_preparation(write: &Write, default_gas: Option<u64>) -> bool {
 /// Sends a transaction and returns its hash. Its permits are released after the write, which waits neither for other
 /// transactions nor for a later block.
 pub(crate) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> {
+    // The checks below would see the chain after the first attempt, and could refuse the transaction or change it.
+    if let Some(key) = &call.key
+        && let Some(hash) = key.earlier_transaction(call.chain().await?.sessions())
+    {
+        return Ok(hash);
+    }
     let mut write = match write {
         Write::Transaction(transaction) if transaction.is_blob() => {
             Write::Transaction(with_cell_proofs(call, transaction).await?)

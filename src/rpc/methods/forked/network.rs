@@ -99,11 +99,29 @@ pub(super) async fn is_before(
     method: &str,
     fork: ForkPoint,
 ) -> Result<bool, RpcError> {
+    Ok(
+        params[0] == json!(fork.hash) && method == "eth_getBlockByHash"
+            || is_up_to(look_up(call, method, params).await?.as_bytes(), fork),
+    )
+}
+
+/// Looks up a hash that the chain does not know. An offline fork finds nothing.
+pub(super) async fn look_up(call: &Call, method: &str, params: &Value) -> Result<Json, RpcError> {
     let _turn = call.upstream_turn().await;
-    let asked = call
+    // A member that is down may be the one with the URL.
+    let is_offline = || {
+        call.node
+            .peers()
+            .is_none_or(|peers| peers.all().iter().all(|peer| peer.responds))
+    };
+    match call
         .backend
-        .call_upstream(method.to_owned(), params.to_string());
-    Ok(is_up_to(asked.await?.as_bytes(), fork))
+        .call_upstream(method.to_owned(), params.to_string())
+        .await
+    {
+        Err(praline_replica::upstream::UpstreamError::NoUrl) if is_offline() => Ok(Json::null()),
+        found => Ok(Json::raw(found?)),
+    }
 }
 
 /// Returns whether an upstream block, transaction or receipt is at or before the fork block.

@@ -266,8 +266,7 @@ async fn set_default_price(exchange: Exchange<'_>) -> RpcResult {
     };
     exchange
         .call
-        .backend
-        .write_extension(Extension::SetDefaultGasPrice(price))
+        .write(Extension::SetDefaultGasPrice(price))
         .await?;
     Ok(Json::bool(true))
 }

@@ -4,10 +4,7 @@
 //! Signing and sending do not belong here. They read from the chain whether an account is unlocked.
 
 use crate::{
-    context::{
-        call::{Call, RpcResult},
-        host::{Host, random},
-    },
+    context::call::{Call, RpcResult},
     methods::{
         dev::outcome::flag,
         table::{Method, methods},
@@ -44,9 +41,9 @@ fn hash(passphrase: Option<String>) -> B256 {
     passphrase_hash(&passphrase.unwrap_or_default())
 }
 
-fn new_key(host: &dyn Host) -> Result<DevAccount, RpcError> {
+async fn new_key(call: &Call) -> Result<DevAccount, RpcError> {
     for _ in 0..KEY_TRIES {
-        if let Ok(account) = DevAccount::from_key(random(host)?.into()) {
+        if let Ok(account) = DevAccount::from_key(call.random::<32>().await?.into()) {
             return Ok(account);
         }
     }
@@ -67,7 +64,7 @@ async fn put(call: &Call, account: DevAccount, passphrase: Option<String>) -> Rp
 
 /// Creates a key with a locked account and returns the address.
 async fn new_account(call: Call, passphrase: Option<String>) -> RpcResult {
-    put(&call, new_key(&*call.node.host)?, passphrase).await
+    put(&call, new_key(&call).await?, passphrase).await
 }
 
 /// Imports a key with a locked account and returns the address. An existing account stays unchanged.

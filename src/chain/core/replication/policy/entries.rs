@@ -25,6 +25,16 @@ pub struct Adopted {
 }
 
 impl Adopted {
+    /// Returns the dev accounts in their order.
+    pub(crate) fn accounts(&self) -> impl Iterator<Item = alloy::primitives::Address> {
+        let listed = self
+            .values
+            .get(super::names::ACCOUNTS)
+            .into_iter()
+            .flat_map(spec::listed_accounts);
+        listed.map(|(address, _)| address)
+    }
+
     /// Returns what chains adopt of a policy.
     pub fn of(policy: &Policy) -> Self {
         let (mut values, keys) = (policy.values(), policy.keys().clone());

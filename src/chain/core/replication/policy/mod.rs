@@ -6,12 +6,14 @@
 //!
 //! ```text
 //! entries   what the log's entries about the policy do to a chain
+//! history   the further rules for the settings that delete history
 //! spec      the settings that are a part of the chain spec, and the cheats that change them
 //! ```
 //!
 //! *Invariant.* Names and values of settings are a stored format.
 
 mod entries;
+pub mod history;
 pub mod spec;
 #[cfg(test)]
 mod tests;
@@ -145,9 +147,12 @@ impl Policy {
     /// Returns the mentioned settings that are in force, each with the members that have this value.
     pub fn mentioned(&self) -> impl Iterator<Item = (&String, &Value, &BTreeSet<MemberId>)> {
         self.mentions.iter().filter_map(|(name, mentions)| {
-            mentions
-                .last()
-                .map(|last| (name, &last.value, &last.members))
+            let mention = if history::is_window(name) {
+                history::in_force(mentions)?
+            } else {
+                mentions.last().filter(|_| !history::is_marker(name))?
+            };
+            Some((name, &mention.value, &mention.members))
         })
     }
 

@@ -50,7 +50,7 @@ fn the_newest_edit_is_in_force_until_no_config_mentions_the_setting() {
         (1, day, day),
         (2, week, day),
         (3, None, day),
-        (1, None, day),
+        (1, None, week),
         (2, None, None),
     ];
     check(&mut Policy::default(), &ALL, &starts);
@@ -75,13 +75,13 @@ fn a_new_member_overrides_nothing_until_its_config_is_edited() {
 }
 
 #[test]
-fn a_setting_outlives_its_members_and_a_restore_until_it_is_edited() {
+fn a_window_outlives_its_members_but_not_a_restore() {
     let (mut policy, week) = (Policy::default(), Some("7d"));
     check(&mut policy, &ALL, &[(1, week, week)]);
     check(
         &mut policy.for_backup(),
         &ALL,
-        &[(1, None, week), (1, week, week), (1, None, None)],
+        &[(1, None, None), (1, week, week), (1, None, None)],
     );
     check(
         &mut policy,
@@ -144,4 +144,73 @@ fn a_spec_survives_its_values() {
         ),
         asked
     );
+}
+
+/// Starts a member with a window in its file and one as a flag, and returns the window in force.
+fn start(policy: &mut Policy, member: MemberId, file: &str, flag: Option<&str>) -> Value {
+    let mut own = config(member, Some(file));
+    if let Some(flag) = flag {
+        own.mentioned.insert(
+            KEEP_BLOCKS.to_owned(),
+            json!((flag != "all").then_some(flag)),
+        );
+        own.mark_flag(KEEP_BLOCKS, json!(file));
+    }
+    policy.declare(&policy.declaration_for(&own), Some(&ALL), false);
+    assert!(
+        policy.has(&policy.declaration_for(&own)),
+        "the member would declare again"
+    );
+    policy.values().remove(KEEP_BLOCKS).unwrap_or_default()
+}
+
+#[test]
+fn the_end_of_a_flag_never_narrows_a_window() {
+    let mut policy = Policy::default();
+    for (step, (member, file, flag, expected)) in [
+        (1, "10", None, Some("10")),
+        (2, "10", None, Some("10")),
+        (1, "100000", None, Some("100000")),
+        (2, "10", Some("all"), None),
+        (2, "10", None, None),
+        (2, "10", None, None),
+        (1, "500", None, Some("500")),
+        (2, "10", None, Some("500")),
+        (2, "10", Some("5"), Some("5")),
+        (2, "10", None, Some("10")),
+        (2, "10", Some("7d"), Some("7d")),
+        (2, "10", None, Some("7d")),
+        (2, "11", None, Some("11")),
+        (2, "11", Some("all"), None),
+    ]
+    .into_iter()
+    .enumerate()
+    {
+        assert_eq!(
+            start(&mut policy, member, file, flag),
+            json!(expected),
+            "step {step}"
+        );
+    }
+    assert_eq!(start(&mut policy.for_backup(), 2, "11", None), Value::Null);
+}
+
+#[test]
+fn the_flag_all_ends_every_kind_of_pruning_also_of_other_configs() {
+    let (mut policy, mut other) = (Policy::default(), config(1, Some("10")));
+    for name in [
+        super::names::KEEP_STATES,
+        super::names::KEEP_TRANSACTIONS,
+        "chains.a.keep_history",
+    ] {
+        other.mentioned.insert(name.to_owned(), json!("5"));
+    }
+    policy.declare(&other, Some(&ALL), false);
+    for flag in [Some("all"), None] {
+        start(&mut policy, 2, "10", flag);
+        assert_eq!(
+            policy.values().into_values().collect::<Vec<_>>(),
+            [const { Value::Null }; 4]
+        );
+    }
 }

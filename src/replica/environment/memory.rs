@@ -1,0 +1,62 @@
+//! Decides when a process is too close to its memory limit to let its chains grow.
+
+use serde::{Deserialize, Serialize};
+use std::fmt;
+
+/// The memory that stays free for requests, checkpoints and backups, unless a quarter of the limit is more.
+const RESERVE_BYTES: u64 = 256 << 20;
+
+/// The memory of a process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct MemoryUse {
+    /// The bytes that it uses.
+    pub used: u64,
+    /// The bytes at which the system would stop it.
+    pub limit: u64,
+}
+
+impl MemoryUse {
+    /// Creates a measurement.
+    pub fn new(used: u64, limit: u64) -> Self {
+        Self { used, limit }
+    }
+
+    /// Returns the bytes from which writes are refused.
+    fn usable(&self) -> u64 {
+        self.limit - RESERVE_BYTES.clamp(self.limit / 4, self.limit / 2)
+    }
+
+    /// Returns whether no chain may grow.
+    pub fn is_full(&self) -> bool {
+        self.used >= self.usable()
+    }
+
+    /// Returns a warning if that has happened, or is near.
+    pub fn warning(&self) -> Option<String> {
+        // The figure of the moment would change a subscriber's status all the time.
+        let state = if self.is_full() {
+            "has reached"
+        } else {
+            "is close to"
+        };
+        (self.used >= self.usable() / 8 * 7).then(|| {
+            format!(
+                "the node's memory {state} {} MiB, from which it refuses writes that add data, because its limit is {} MiB",
+                self.usable() >> 20,
+                self.limit >> 20
+            )
+        })
+    }
+}
+
+impl fmt::Display for MemoryUse {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "it uses {} MiB of its limit of {} MiB, and needs the rest for requests",
+            self.used >> 20,
+            self.limit >> 20
+        )
+    }
+}

@@ -1,0 +1,220 @@
+//! The one entrance of all writes of a call.
+//!
+//! A call with an `Idempotency-Key` is safe to repeat in two ways. Each of its writes has the same id in all attempts,
+//! so a repetition completes an attempt that was interrupted. And a call that has finished leaves its result in the
+//! log, so a repetition returns that, whatever has happened to the chain since.
+//!
+//! *Invariant.* No method writes to a backend directly, which `tests/layers.rs` checks.
+
+use super::{
+    attempt::{CallKey, Memo},
+    call::{Call, RpcResult},
+    host::random,
+};
+use crate::protocol::{error::RpcError, format::Json};
+use futures::{
+    FutureExt as _,
+    future::{BoxFuture, select},
+};
+use praline_chain::{
+    Chain,
+    archive::Archive,
+    chaos::ChaosStep,
+    command::{Cheat, Command, Extension, Outcome, Write},
+    facts::FactKey,
+    memo::{self, MEMO_BYTES_MAX},
+    refresh::RefreshReport,
+};
+use praline_replica::{
+    api::{Backend, ClusterStatus, MemberChange, MembershipError, ReadError, WriteError},
+    upstream::ForkTarget,
+};
+use praline_types::MemberId;
+use std::{sync::Arc, time::Duration};
+
+/// How long a response waits until its result is in the log. A member that has just removed itself cannot write.
+const RESULT_WAIT: Duration = Duration::from_secs(2);
+
+/// A chain as one call writes to it. Functions that make several writes, such as a load, take this as their backend.
+#[derive(Debug)]
+pub(crate) struct Writer {
+    chain: Arc<dyn Backend>,
+    key: Option<Arc<CallKey>>,
+}
+
+impl Writer {
+    fn commit(&self, command: Command) -> BoxFuture<'_, Result<Outcome, WriteError>> {
+        match (
+            self.key.as_ref().and_then(|key| key.id_of(&command)),
+            command,
+        ) {
+            (Some(id), command) => self.chain.write_once(command, id),
+            (None, Command::Write(write)) => self.chain.write(write),
+            (None, Command::Extension(extension)) => self.chain.write_extension(extension),
+        }
+    }
+}
+
+impl Backend for Writer {
+    fn write(&self, write: Write) -> BoxFuture<'_, Result<Outcome, WriteError>> {
+        self.commit(write.into())
+    }
+
+    fn write_extension(&self, extension: Extension) -> BoxFuture<'_, Result<Outcome, WriteError>> {
+        self.commit(Command::Extension(extension))
+    }
+
+    fn fork(&self, target: ForkTarget) -> BoxFuture<'_, Result<(), WriteError>> {
+        match &self.key {
+            Some(key) => self.chain.fork_once(target, key.id_of_step(b"fork")),
+            None => self.chain.fork(target),
+        }
+    }
+
+    fn refresh(
+        &self,
+        block: Option<String>,
+        is_dry: bool,
+    ) -> BoxFuture<'_, Result<RefreshReport, WriteError>> {
+        match self.key.as_ref().filter(|_| !is_dry) {
+            Some(key) => self.chain.refresh_once(block, key.id_of_step(b"refresh")),
+            None => self.chain.refresh(block, is_dry),
+        }
+    }
+
+    fn read(&self) -> BoxFuture<'_, Result<Arc<Chain>, ReadError>> {
+        self.chain.read()
+    }
+
+    fn local(&self) -> Arc<Chain> {
+        self.chain.local()
+    }
+
+    fn archive(&self) -> &Arc<Archive> {
+        self.chain.archive()
+    }
+
+    fn status(&self) -> ClusterStatus {
+        self.chain.status()
+    }
+
+    fn change_members(
+        &self,
+        change: MemberChange,
+    ) -> BoxFuture<'_, Result<MemberId, MembershipError>> {
+        self.chain.change_members(change)
+    }
+
+    fn fetch_facts(
+        &self,
+        keys: Vec<FactKey>,
+        call: Option<String>,
+    ) -> BoxFuture<'_, Result<(), WriteError>> {
+        self.chain.fetch_facts(keys, call)
+    }
+
+    fn now_ms(&self) -> u64 {
+        self.chain.now_ms()
+    }
+}
+
+impl Call {
+    /// Returns this call's own chain for writing.
+    pub(crate) fn writer(&self) -> Result<Writer, RpcError> {
+        self.writer_of(Arc::clone(&self.backend))
+    }
+
+    /// Returns any chain for writing.
+    pub(crate) fn writer_of(&self, chain: Arc<dyn Backend>) -> Result<Writer, RpcError> {
+        if self.is_turned_away() {
+            return Err(self.refusal());
+        }
+        Ok(Writer {
+            chain,
+            key: self.key.clone(),
+        })
+    }
+
+    /// Sends a change, and waits until this node has applied it.
+    pub(crate) async fn write(&self, command: impl Into<Command>) -> Result<Outcome, RpcError> {
+        Ok(self.writer()?.commit(command.into()).await?)
+    }
+
+    /// Sends a cheat, which may share its entry with its neighbours in a batch.
+    pub(crate) async fn cheat(&self, cheat: Cheat) -> Result<Outcome, RpcError> {
+        let Some(gathered) = &self.caller.gathered else {
+            return self.write(Write::Cheat(cheat)).await;
+        };
+        let (writer, command) = (self.writer()?, Write::Cheat(cheat.clone()).into());
+        let id = self.key.as_ref().and_then(|key| key.id_of(&command));
+        Ok(match (Box::pin(gathered.add(cheat, id)).await, id) {
+            (Some(written), _) => written?,
+            (None, Some(id)) => writer.chain.write_once(command, id).await?,
+            (None, None) => writer.commit(command).await?,
+        })
+    }
+
+    /// Writes a transaction, which a chaos URL may hold back.
+    pub(crate) async fn send(&self, write: Write) -> Result<Outcome, RpcError> {
+        let command = match self.held {
+            Some((url, blocks)) => Extension::Chaos(ChaosStep::Send {
+                url,
+                write: Box::new(write),
+                blocks,
+            })
+            .into(),
+            None => Command::Write(write),
+        };
+        self.write(command).await
+    }
+
+    /// Returns random bytes that are the same in all attempts of this call.
+    pub(crate) async fn random<const N: usize>(&self) -> Result<[u8; N], RpcError> {
+        let drawn = random(&*self.node.host)?;
+        let Some(memo) = self.key.as_ref().map(|key| key.memo(b"random")) else {
+            return Ok(drawn);
+        };
+        match self.remember(&memo, &drawn).await {
+            // A member of an older version cannot keep a memo.
+            Ok(_) | Err(WriteError::Rejected(_)) => {}
+            Err(error) => return Err(error.into()),
+        }
+        Ok(self
+            .recall(&memo)
+            .and_then(|first| first.try_into().ok())
+            .unwrap_or(drawn))
+    }
+
+    /// Runs this call's method, unless an earlier attempt has finished it.
+    pub(crate) async fn once(self, method: impl Future<Output = RpcResult>) -> RpcResult {
+        // A result may have a URL with the caller's token.
+        let holder = self.caller.grant.as_ref().map(|grant| grant.name());
+        let purpose = format!("result for {}", holder.unwrap_or_default());
+        let Some(memo) = self.key.as_ref().map(|key| key.memo(purpose.as_bytes())) else {
+            return method.await;
+        };
+        self.chain().await?;
+        if let Some(earlier) = self.recall(&memo) {
+            return Ok(Json::raw(earlier));
+        }
+        let result = method.await?.into_bytes();
+        if result.len() <= MEMO_BYTES_MAX {
+            // The change has happened, so a failure here is not the call's. The ids of its writes still protect it.
+            select(
+                self.remember(&memo, &result).map(drop),
+                self.node.host.sleep(RESULT_WAIT),
+            )
+            .await;
+        }
+        Ok(Json::raw(self.recall(&memo).unwrap_or(result)))
+    }
+
+    fn remember(&self, memo: &Memo, bytes: &[u8]) -> BoxFuture<'_, Result<Outcome, WriteError>> {
+        self.backend
+            .write_once(Extension::Memo(memo.masked(bytes).into()).into(), memo.id)
+    }
+
+    fn recall(&self, memo: &Memo) -> Option<Vec<u8>> {
+        Some(memo.masked(&memo::read(self.backend.local().sessions(), memo.id)?))
+    }
+}
