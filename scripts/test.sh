@@ -129,11 +129,11 @@ perform() {
     projects-on-*) node tests/projects/run.mjs "${1#projects-on-}" ;;
     drop-in)
         node tests/projects/alone.mjs drop-in.test.mjs stacks/test.mjs stacks/lines.test.mjs stacks/profile.test.mjs \
-            stacks/remembered.test.mjs stacks/sourcify.test.mjs coverage/accuracy.test.mjs guides/test.mjs
+            stacks/remembered.test.mjs stacks/sourcify.test.mjs coverage/accuracy.test.mjs coverage/values.test.mjs guides/test.mjs
         ;;
     accuracy)
         PRALINE_COVERAGE_SETS=tokens,governance,uniswap,accounts,solady,morpho,drawn-1,drawn-26,drawn-30,drawn-89 \
-            PRALINE_COVERAGE_BUILDS=plain,optimizer,viaIR PRALINE_COVERAGE_ROUNDS=4 node tests/projects/alone.mjs coverage/accuracy.test.mjs
+            PRALINE_COVERAGE_BUILDS=plain,optimizer,viaIR PRALINE_COVERAGE_ROUNDS=4 node tests/projects/alone.mjs coverage/{accuracy,values}.test.mjs
         ;;
     measured) node tests/projects/alone.mjs measured/test.mjs measured/builds.test.mjs ;;
     plugin) node tests/projects/alone.mjs plugin/test.mjs ;;

@@ -1,7 +1,8 @@
-/** Shows a number by what it means: an amount of a token, a price, a date. The names in standards and in the ABI tell which. */
+/** Shows a number, and beside it what its name suggests that it means: an amount of a token, or a date. */
 
 import { html } from './draw.js';
-import { clock, integer, units } from './format.js';
+import { asAmount, asDate, asPrice } from './exact.js';
+import { integer } from './format.js';
 import { assetOf, contractAt } from './names.js';
 
 /** @typedef {{ address?: string | null, item?: string, isDifference?: boolean }} Origin the contract, and its function, event, error or variable */
@@ -12,6 +13,7 @@ const AMOUNT_MAX = 2n ** 128n;
 const [TIME_MIN, TIME_MAX] = [10n ** 9n, 10n ** 10n];
 
 const TIME = /(^| )(time|timestamp|date|deadline|expiry|expires|expiration|eta|maturity|clock)( |$)|(^| )(at|until|after|before|since|start|end|updated?)$/;
+const NO_TIME = /(^| )(amount|assets|balance|debt|price|reserve|shares|supply|value)( |$)/;
 const NO_AMOUNT = /(^| )(nonce|id|index|deadline)$/;
 /** The items of a token whose numbers are amounts of it. */
 const OF_TOKEN = /^_?(transfer(From)?|approv(e|al)|permit|mint|burn(From)?|(in|de)creaseAllowance|balance(Of|s)?|allowances?|totalSupply|cap|(ERC20)?Insufficient(Balance|Allowance))$/i;
@@ -50,6 +52,8 @@ function tokenOf(address, item, words) {
   const isShares = words === 'shares' || (isOpen && GIVES_SHARES.test(item));
   const asset = (isAssets || isShares) && assetOf(address);
   if (asset) return isAssets ? asset : address;
+  // A vault's cap may count its assets or its shares.
+  if (/^_?cap$/i.test(item) && assetOf(address)) return undefined;
   return OF_TOKEN.test(item) && !NO_AMOUNT.test(words) ? address : undefined;
 }
 
@@ -57,23 +61,25 @@ function tokenOf(address, item, words) {
  * @param {bigint} value
  * @param {{ name?: string, type: string }} param
  * @param {Origin} origin
+ * @returns {import('./exact.js').Reading}
  */
-function textOf(value, { name = '', type }, { address, item = '', isDifference }) {
+function readingOf(value, { name = '', type }, { address, item = '', isDifference }) {
   const words = wordsOf(name);
-  if (!isDifference && value >= TIME_MIN && value < TIME_MAX && TIME.test(words || wordsOf(item))) return `${clock(value)} UTC`;
+  if (!isDifference && value >= TIME_MIN && value < TIME_MAX && TIME.test(words || wordsOf(item)) && !NO_TIME.test(words)) return asDate(value);
   const decimals = address ? contractAt(address).decimals : undefined;
-  if (!address || decimals === undefined || value >= AMOUNT_MAX) return integer(value);
-  if (type === 'int256' && /^(latest )?answer$/.test(words || wordsOf(item))) return `${units(value, decimals).replaceAll(',', '_')}e${decimals}`;
+  if (!address || decimals === undefined || value >= AMOUNT_MAX) return [integer(value)];
+  if (type === 'int256' && /^(latest )?answer$/.test(words || wordsOf(item))) return asPrice(value, decimals);
   const token = type === 'uint256' && tokenOf(address, item, words);
   const unit = token ? contractAt(token) : {};
-  return unit.decimals === undefined ? integer(value) : `${units(value, unit.decimals)} ${unit.symbol ?? 'tokens'}`;
+  return unit.decimals === undefined ? [integer(value)] : asAmount(value, unit.decimals, unit.symbol);
 }
 
+/** @type {(reading: import('./exact.js').Reading, title: bigint) => unknown} */
+export const readingView = ([exact, guess], title) => html`<span class="amount" title=${title}>${exact}</span>${guess && html` <span class="amount guess">(${guess})</span>`}`;
+
 /**
- * The exact number is in the tooltip.
- *
  * @param {bigint} value
  * @param {{ name?: string, type: string }} param
  * @param {Origin} [origin]
  */
-export const number = (value, param, origin = {}) => html`<span class="amount" title=${value}>${textOf(value, param, origin)}</span>`;
+export const number = (value, param, origin = {}) => readingView(readingOf(value, param, origin), value);

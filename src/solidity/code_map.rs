@@ -57,7 +57,17 @@ pub(crate) struct Span<'a> {
     pub(crate) bytes: Range<usize>,
 }
 
-impl Span<'_> {
+impl<'a> Span<'a> {
+    /// Returns the name of the contract or library that declares its function.
+    pub(crate) fn contract(&self) -> Option<&'a str> {
+        let (name, _) = self
+            .source
+            .contracts
+            .iter()
+            .rfind(|(_, at)| *at < self.function.range.start)?;
+        (self.function.owner != crate::outline::Owner::File).then_some(name)
+    }
+
     /// Returns whether it covers the whole function instead of a statement.
     pub(crate) fn is_whole(&self) -> bool {
         self.bytes == self.function.range
@@ -76,7 +86,7 @@ impl Span<'_> {
         self.source.text.get(self.bytes.clone()).unwrap_or_default()
     }
 
-    fn names(&self, function: &Function) -> bool {
+    pub(crate) fn names(&self, function: &Function) -> bool {
         let mut words =
             (self.text()).split(|c: char| !(c.is_alphanumeric() || c == '_' || c == '$'));
         function.name == CONSTRUCTOR || words.any(|word| word == function.name)

@@ -9,6 +9,7 @@
 //! gas         calls → gas by contract and function  coverage/    frames → statements and branches that ran
 //! syntax      source text → tokens and declarations realign      a shifted source map → one that fits
 //! gaps        what a report does not know           scope        the sources of a report
+//! call_tree   instructions → calls, writes and events in order
 //! ```
 //!
 //! *Invariants.* If the artifacts are ambiguous, a stack trace omits the line, function or cause; it never guesses. The
@@ -16,6 +17,8 @@
 
 mod abi;
 mod artifacts;
+#[doc(hidden)]
+pub mod call_tree;
 mod cause;
 mod code_map;
 mod coverage;

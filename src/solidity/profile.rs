@@ -8,9 +8,9 @@
 //! *Invariants.* Each instruction counts for one node, and a node's gas includes that of its children. Gas that is given
 //! back counts where it was charged, and again in the refund. Code whose function is in doubt counts for its caller.
 
-mod program;
-mod tree;
-mod walk;
+pub(crate) mod program;
+pub(crate) mod tree;
+pub(crate) mod walk;
 
 use crate::artifacts::{Compiled, Project};
 use alloy::primitives::{Address, Selector};
@@ -164,7 +164,7 @@ impl<'a> Profiler<'a> {
 }
 
 /// Returns the name of the function that a frame's input selects.
-fn entry<'a>(frame: &Frame, contract: Option<&'a Compiled>) -> Option<&'a str> {
+pub(crate) fn entry<'a>(frame: &Frame, contract: Option<&'a Compiled>) -> Option<&'a str> {
     match frame.address {
         Some(_) => Some(contract?.abi.called(&frame.input)?.name()),
         None => Some(crate::syntax::CONSTRUCTOR),

@@ -12,7 +12,7 @@ import { tokensOf } from '../solidity.js';
  * @property {Declaration} [owner] the contract that contains the declaration
  * @property {string} [namespace] the ERC-7201 id of a struct
  */
-/** @typedef {{ path: string, imports: string[], aliases: Map<string, string> }} File */
+/** @typedef {{ path: string, code: string, imports: { path: string, names?: string[] }[], aliases: Map<string, string> }} File */
 /** @typedef {{ path?: string, text: string }} Source */
 
 const BLOCK = /^(?:#([^#]+)# ?)?(?:abstract )?(contract|interface|library|struct|enum) ([\w$]+)([^{]*)\{(.*)\}$/;
@@ -48,7 +48,9 @@ const declarationsOf = (code, file, owner) => itemsOf(code).flatMap((item) => {
     return Object.assign(contract, { children: declarationsOf(body, file, contract) });
   }
   if (/^import\b/.test(item)) {
-    file.imports.push(item.split('"')[1] ?? '');
+    // `import "a" as B` brings no name of its own.
+    const names = /\{(.*)\}/.exec(item)?.[1].split(',').map((entry) => entry.trim().split(' ').at(-1) ?? '') ?? (/\bas /.test(item) ? [] : undefined);
+    file.imports.push({ path: item.split('"')[1] ?? '', names });
     for (const [, original, alias] of item.matchAll(/([\w$]+) as ([\w$]+)/g)) file.aliases.set(alias, original);
     return [];
   }
@@ -77,10 +79,10 @@ const codeOf = (source) => tokensOf(source).map(({ kind, text }) => {
 /** @param {string} path to which Hardhat may have added a prefix and a package's version */
 const asImported = (path) => path.replace(/^(project:?|npm|node_modules)\/|(?<=\w)@[^/]+/g, '');
 
-/** @type {(file: File, other: File) => boolean} */
-const imports = (file, other) => file.imports.some((path) => {
+/** @type {(file: File, other: File, name: string) => boolean} */
+const imports = (file, other, name) => file.imports.some(({ path, names }) => {
   const full = path.startsWith('.') ? new URL(path, `file:///${file.path}`).pathname.slice(1) : path;
-  return asImported(full) === asImported(other.path);
+  return (!names || names.includes(name)) && asImported(full) === asImported(other.path);
 });
 
 /** The declarations of a contract's sources. */
@@ -90,7 +92,9 @@ export class Declarations {
 
   /** @param {Source[]} sources */
   constructor(sources) {
-    this.outermost = sources.flatMap(({ path = '', text }) => declarationsOf(codeOf(text), { path, imports: [], aliases: new Map() }));
+    /** @type {File[]} */
+    this.files = sources.map(({ path = '', text }) => ({ path, code: codeOf(text), imports: [], aliases: new Map() }));
+    this.outermost = this.files.flatMap((file) => declarationsOf(file.code, file));
     this.all = this.outermost.flatMap((one) => [one, ...one.children]);
   }
 
@@ -107,9 +111,11 @@ export class Declarations {
     const inner = scope && (this.lineage(scope) ?? [scope]).flatMap(({ children }) => children).find((one) => one.name === name && one.kind !== 'variable');
     if (inner || outer) return inner;
     const original = file.aliases.get(name);
+    // Another file may pass on a type under this name.
+    const isPassedOn = !original && this.files.some(({ aliases }) => aliases.has(name));
     const named = this.outermost.filter((one) => (original ? one.name === original && one.file !== file : one.name === name));
     const isRenamed = [...file.aliases.values()].includes(original ?? name);
-    const choices = [named.filter((one) => one.file === file), named.filter((one) => !isRenamed && imports(file, one.file)), named];
+    const choices = [named.filter((one) => one.file === file), named.filter((one) => !isRenamed && imports(file, one.file, name)), isPassedOn ? [] : named];
     return choices.find((some) => some.length === 1)?.[0];
   }
 

@@ -5,7 +5,7 @@ import { Declarations, typeAndName } from './declarations.js';
 
 /** @typedef {import('./declarations.js').Declaration} Declaration */
 /** @typedef {import('./declarations.js').Source} Source */
-/** @typedef {{ label: string, slot: string, offset: number, type: string }} Variable */
+/** @typedef {{ label: string, slot: string, offset: number, type: string, isUnsure?: boolean }} Variable */
 /**
  * @typedef {object} Type as solc writes it, except for the last two properties
  * @property {string} label
@@ -23,6 +23,8 @@ import { Declarations, typeAndName } from './declarations.js';
  * @property {Variable[]} storage
  * @property {Record<string, Type>} types
  * @property {Map<bigint, string>} constants the names of constants by value, which may be slots or mapping keys
+ * @property {string[]} warnings about namespaces whose slots the code does not confirm
+ * @property {boolean} isOfVyper
  * @property {boolean} isDerived whether the artifact had no layout
  * @property {boolean} isComplete whether the layout has all declared variables
  */
@@ -35,6 +37,35 @@ const HASHED_CONSTANT = /\bconstant\s[\w\s]*?([\w$]+)\s*=\s*keccak256\(\s*["']([
 function rootOf(id) {
   const before = (BigInt(keccak(id)) - 1n).toString(16).padStart(64, '0');
   return BigInt(keccak(bytesOf(`0x${before}`))) & ~0xffn;
+}
+
+/** @param {string} name */
+const asPattern = (name) => name.replaceAll('$', '\\$');
+
+/**
+ * Returns the slot to which the code points a namespace's struct, if all functions that return the struct agree on one.
+ *
+ * @type {(struct: Declaration, declarations: Declarations) => bigint | undefined}
+ */
+function slotInCode(struct, declarations) {
+  /** @type {(expression: string, body: string, depth?: number) => bigint | undefined} */
+  function valueOf(expression, body, depth = 0) {
+    const text = expression.replaceAll(' ', '');
+    if (/^(0x[\da-f]+|\d+)$/i.test(text)) return BigInt(text);
+    const id = /^keccak256\(abi\.encode\(uint256\(keccak256\((?:bytes\()?"([^"]+)"\)+-1\)\)&~bytes32\(uint256\(0xff\)\)$|^erc7201\("([^"]+)"\)$/.exec(text)?.slice(1).find(Boolean);
+    // Strings have lost their punctuation here, so a different id may not be the real one.
+    if (id) return id === struct.namespace ? rootOf(id) : undefined;
+    const [, name, isCall] = /^([\w$]+)(\(\))?$/.exec(text) ?? [];
+    if (!name || depth > 4) return undefined;
+    const declared = new RegExp(`function ${asPattern(name)} ?\\( ?\\)[^{;]*\\{ ?(?:return ([^;]+);)?`, 'g');
+    const overrides = isCall ? declarations.files.flatMap(({ code }) => [...code.matchAll(declared)]) : [];
+    const local = new RegExp(`(?:bytes32|uint256) ${asPattern(name)} ?= ?([^;]+);`).exec(body)?.[1];
+    const inner = isCall ? overrides.length === 1 && overrides[0][1] : local ?? declarations.find(name, struct)?.body;
+    return inner ? valueOf(inner, body, depth + 1) : undefined;
+  }
+  const getter = new RegExp(`returns ?\\( ?${asPattern(struct.name)} storage [\\w$]+ ?\\) ?\\{([^}]*?)\\.slot ?:= ?([^}]+)\\}`, 'g');
+  const slots = new Set(Array.from(struct.file.code.matchAll(getter), ([, body, expression]) => valueOf(expression, body)));
+  return slots.size === 1 ? [...slots][0] : undefined;
 }
 
 /** @param {Declaration} declaration of an enum */
@@ -150,10 +181,10 @@ function described(type, { all }) {
 /**
  * The members of ERC-7201 namespaces count as variables. If a member's name is taken, the struct's name precedes it.
  *
- * @param {{ name?: string, storageLayout?: Partial<Layout> | null, sources?: Source[], imports?: Source[] }} artifact whose own source comes first
+ * @param {{ name?: string, storageLayout?: Partial<Layout> | null, sources?: Source[], imports?: Source[], vyper?: boolean }} artifact whose own source comes first
  * @returns {Layout}
  */
-export function layoutOf({ name, storageLayout, sources: withCode = [], imports = [] }) {
+export function layoutOf({ name, storageLayout, sources: withCode = [], imports = [], vyper = false }) {
   const sources = [...withCode, ...imports];
   const declarations = new Declarations(sources);
   const types = new Types(declarations);
@@ -163,15 +194,21 @@ export function layoutOf({ name, storageLayout, sources: withCode = [], imports 
   const variables = lineage?.toReversed().flatMap(({ children }) => children).filter(({ kind }) => kind === 'variable') ?? [];
   const declared = storageLayout?.storage ?? (root >= 0 ? types.pack(variables, BigInt(root)).members : undefined);
   const storage = [...(declared ?? [])];
+  /** @type {string[]} */
+  const warnings = [];
   for (const struct of declarations.all) {
     const isForeign = struct.owner?.kind === 'contract' && lineage && !lineage.includes(struct.owner);
     if (!struct.namespace || isForeign) continue;
-    for (const member of types.pack(membersOf(struct), rootOf(struct.namespace)).members) {
+    const [annotated, used] = [rootOf(struct.namespace), slotInCode(struct, declarations)];
+    if (used === undefined) warnings.push(`The values of ${struct.name} may be wrong: Praline could not confirm that the code uses the slot in its erc7201 comment.`);
+    else if (used !== annotated) warnings.push(`The erc7201 comment of ${struct.name} names another slot than the code uses. The values are from the code’s slot, 0x${used.toString(16)}.`);
+    for (const member of types.pack(membersOf(struct), used ?? annotated).members) {
+      if (used === undefined) member.isUnsure = true;
       storage.push(storage.some(({ label }) => label === member.label) ? { ...member, label: `${struct.name}.${member.label}` } : member);
     }
   }
   const constants = new Map(declarations.all.filter(({ kind, body }) => kind === 'constant' && /^(0x[\da-f]{1,64}|\d+)$/i.test(body)).map((one) => [BigInt(one.body), one.name]));
   for (const { text } of sources) for (const [, constant, hashed] of text.matchAll(HASHED_CONSTANT)) constants.set(BigInt(keccak(hashed)), constant);
   for (const [id, type] of Object.entries(storageLayout?.types ?? {})) types.all[id] = described(type, declarations);
-  return { storage, types: types.all, constants, isDerived: !storageLayout?.storage, isComplete: Boolean(declared) && types.isComplete };
+  return { storage, types: types.all, constants, warnings, isOfVyper: vyper, isDerived: !storageLayout?.storage, isComplete: Boolean(declared) && types.isComplete };
 }

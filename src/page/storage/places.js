@@ -73,11 +73,13 @@ function keyOf(layout, type, text, addressOf) {
   const abiType = abiTypeOf(type);
   if (abiType === 'address') return encode([{ type: abiType }], [addressOf(text)]).slice(2);
   if (type.encoding === 'bytes') {
-    const encoded = encode([{ type: abiType }], [text.startsWith('"') ? JSON.parse(text) : text]);
+    const encoded = encode([{ type: abiType }], [text.startsWith('"') ? JSON.parse(text) : text.replace(/^'(.*)'$/, '$1')]);
     return encoded.slice(130, 130 + 2 * parseInt(encoded.slice(66, 130), 16));
   }
-  const [constant] = [...layout.constants].find(([, name]) => name === text) ?? [];
-  const value = type.choices?.includes(text) ? type.choices.indexOf(text) : constant === undefined ? text : `0x${digitsOf(constant)}`;
+  const [constant] = text === 'DEFAULT_ADMIN_ROLE' ? [0n] : [...layout.constants].find(([, name]) => name === text) ?? [];
+  const choice = type.choices?.indexOf(text.replace(/.*\./, '')) ?? -1;
+  if (type.choices && choice < 0 && !/^\d/.test(text)) throw new Error(`${type.label} has the members ${type.choices.join(', ')}`);
+  const value = choice >= 0 ? choice : constant === undefined ? text : `0x${digitsOf(constant)}`;
   return encode([{ type: /^(u?int\d*|bytes\d+|bool)$/.test(abiType) ? abiType : 'uint256' }], [value]).slice(2);
 }
 
@@ -95,7 +97,7 @@ export function placeOf(layout, text, addressOf) {
   let [place] = named;
   /** @type {[Place, bigint][]} */
   const bounds = [];
-  for (const [step, key] of text.slice(String(place.path[0]).length).matchAll(/\[\s*("(?:\\.|[^"\\])*"|[^\]]*?)\s*\]|\.[\w$]+|.+/g)) {
+  for (const [step, key] of text.slice(String(place.path[0]).length).matchAll(/\[\s*("(?:\\.|[^"\\])*"|'[^']*'|[^\]]*?)\s*\]|\.[\w$]+|.+/g)) {
     const { type } = place;
     const member = membersAt(layout, place).find(({ path }) => path.at(-1) === step);
     const isDynamic = type.encoding === 'dynamic_array';

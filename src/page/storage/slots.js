@@ -34,7 +34,7 @@ export const constantName = (layout, value) => (/(.)\1{11}/.test(digitsOf(value)
  */
 export function otherPlace(layout, slot) {
   if (EIP_1967.has(slot)) return { slot, offset: 0, type: { label: 'address', numberOfBytes: 20 }, path: [`${EIP_1967.get(slot)} (EIP-1967)`] };
-  const number = slot < 10_000n ? slot : `0x${digitsOf(slot).slice(0, 8)}…${digitsOf(slot).slice(-4)}`;
+  const number = slot < 10_000n ? slot : `0x${digitsOf(slot)}`;
   return { slot, offset: 0, type: RAW, path: [constantName(layout, slot) ?? `slot ${number}`] };
 }
 

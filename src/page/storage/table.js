@@ -2,7 +2,7 @@
 
 import { answers } from '../decoder.js';
 import { html, keyed, redraw } from '../draw.js';
-import { grouped, printable } from '../format.js';
+import { grouped, printable, short } from '../format.js';
 import { live } from '../parts.js';
 import { call } from '../rpc.js';
 import { digitsOf, entryAt, fixedLength, hashOf, itemAt, membersAt } from './places.js';
@@ -42,7 +42,7 @@ export class StorageTable {
   /** @type {(label: string, children: Children) => unknown} */
   view(label, children) {
     return html`<table class="storage" aria-label=${label}>
-      <thead><tr><th>${label}</th><th>Value</th><th>Type</th></tr></thead><tbody>${this.#rows(label, children, 0)}</tbody></table>`;
+      <thead><tr><th>${label}</th><th>Value</th><th class="slot">Slot</th><th>Type</th></tr></thead><tbody>${this.#rows(label, children, 0)}</tbody></table>`;
   }
 
   /** @param {bigint} slot */
@@ -62,7 +62,7 @@ export class StorageTable {
   #rows(id, { count, at, isWhole }, depth) {
     const { shown, more } = isWhole ? { shown: Number(count), more: false } : this.#page(id, count);
     const rows = Array.from({ length: shown }, (_, index) => this.#row(at(index), depth, !depth || (count <= UNFOLDED && depth < UNFOLDED))).flat();
-    return more ? [...rows, keyed(`more ${id}`, html`<tr .style=${`--depth: ${depth}`}><td colspan="2">${more} <small>${grouped(shown)} of ${grouped(count)}</small></td><td></td></tr>`)] : rows;
+    return more ? [...rows, keyed(`more ${id}`, html`<tr .style=${`--depth: ${depth}`}><td colspan="2">${more} <small>${grouped(shown)} of ${grouped(count)}</small></td><td class="slot"></td><td></td></tr>`)] : rows;
   }
 
   /** @type {(place: Place, depth: number, startsUnfolded: boolean) => unknown[]} */
@@ -75,6 +75,7 @@ export class StorageTable {
     const row = keyed(id, html`<tr .style=${`--depth: ${depth}`} data-row>
       <th scope="row">${Boolean(children?.count) && html`<button class="fold" aria-label="Show contents" aria-expanded=${String(isUnfolded)} @click=${toggle}></button>`}${pathView(this.layout, place)}</th>
       <td class=${children ? 'quiet' : null}>${value}</td>
+      <td class="quiet slot" title="0x${digitsOf(place.slot)}">${place.slot < 10_000n ? String(place.slot) : short(`0x${digitsOf(place.slot)}`)}</td>
       <td class="quiet" title=${place.type.label}>${place.type.label}</td>
     </tr>`);
     return children && isUnfolded ? [row, ...this.#rows(id, children, depth + 1)] : [row];

@@ -2,8 +2,9 @@
 
 import { bytesOf } from '../abi.js';
 import { html } from '../draw.js';
+import { asWord } from '../exact.js';
 import { grouped, printable, short } from '../format.js';
-import { number } from '../numbers.js';
+import { number, readingView } from '../numbers.js';
 import { addressLink } from '../parts.js';
 import { abiTypeOf, digitsOf, partOf } from './places.js';
 import { constantName } from './slots.js';
@@ -12,7 +13,7 @@ import { constantName } from './slots.js';
 /** @typedef {import('./places.js').Place} Place */
 
 /** @param {string} digits */
-const hex = (digits) => html`<span title="0x${digits}">${short(`0x${digits}`, 10, 4)}</span>`;
+const hex = (digits) => `0x${digits}`;
 
 /** @param {string} digits */
 const textOf = (digits) => printable(new TextDecoder().decode(bytesOf(`0x${digits}`)), Infinity);
@@ -20,8 +21,8 @@ const textOf = (digits) => printable(new TextDecoder().decode(bytesOf(`0x${digit
 /** @type {(place: Place, digits: string) => unknown} */
 export const bytesView = ({ type }, digits) => (type.label === 'string' ? html`<q>${textOf(digits)}</q>` : `0x${digits}`);
 
-/** @type {(layout: Layout, step: import('./places.js').Step) => unknown} */
-function stepView(layout, step) {
+/** @type {(layout: Layout, step: import('./places.js').Step, variable: unknown) => unknown} */
+function stepView(layout, step, variable) {
   if (typeof step === 'string') return step;
   const { key, type } = step;
   const abiType = abiTypeOf(type);
@@ -31,6 +32,7 @@ function stepView(layout, step) {
     if (abiType === 'address') return addressLink(`0x${key.slice(24)}`);
     if (abiType === 'bool') return String(value > 0n);
     if (abiType.startsWith('int')) return String(BigInt.asIntN(256, value));
+    if (abiType === 'bytes32' && !value && variable === '_roles') return 'DEFAULT_ADMIN_ROLE';
     if (abiType.startsWith('bytes')) return constantName(layout, value) ?? hex(key.slice(0, 2 * Number(type.numberOfBytes)));
     return type.choices?.[Number(value)] ?? (value < 10n ** 24n ? String(value) : hex(key));
   };
@@ -39,7 +41,7 @@ function stepView(layout, step) {
 
 /** @type {(layout: Layout, place: Place) => unknown} */
 export const pathView = (layout, { path, slot }) =>
-  html`<span title="Slot 0x${slot.toString(16)}"><span class="parent">${path.slice(0, -1).map((step) => stepView(layout, step))}</span>${stepView(layout, path[path.length - 1])}</span>`;
+  html`<span title="Slot 0x${slot.toString(16)}"><span class="parent">${path.slice(0, -1).map((step) => stepView(layout, step, path[0]))}</span>${stepView(layout, path[path.length - 1], path[0])}${path.length === 1 && layout.storage.some(({ label, isUnsure }) => isUnsure && label === path[0]) && html` <small class="kind mocked">unsure</small>`}</span>`;
 
 /**
  * Shows a number as an amount or a date, if the name of its place says so.
@@ -63,7 +65,8 @@ export function valueView(address, place, word) {
   if (abiType === 'bool') return String(value > 0n);
   if (abiType === 'string') return bytesView(place, digits.replace(/(00)+$/, ''));
   if (!value) return '0';
-  return abiType === 'address' ? addressLink(`0x${digits}`) : hex(abiType.startsWith('bytes') ? digits : value.toString(16));
+  if (abiType === 'address') return addressLink(`0x${digits}`);
+  return digits.length === 64 ? readingView(asWord(value), value) : hex(digits);
 }
 
 /**
@@ -73,6 +76,7 @@ export function valueView(address, place, word) {
  */
 export function layoutHint(layout) {
   if (!layout) return html`<p class="quiet older hint">Praline needs a contract’s artifact to name its variables. Start the node in your project, or run <code>praline publish</code>.</p>`;
+  if (layout.isOfVyper) return html`<p class="quiet older hint">Praline cannot name the variables of Vyper contracts, so it shows their raw slots.</p>`;
   return !layout.isComplete && html`<p class="quiet older hint">Some variables may be missing, because their positions could not be derived from the sources.
     ${layout.isDerived && html`To see them, add <code>extra_output = ["storageLayout"]</code> to foundry.toml, or <code>"storageLayout"</code> to <code>outputSelection</code> in your Hardhat config, and compile again.`}</p>`;
 }

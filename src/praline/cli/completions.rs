@@ -12,6 +12,19 @@ pub(super) fn run(shell: Shell) -> Result<(), CliError> {
     }
 }
 
+/// Offers the values of the flags that parse their own text, for which a shell would offer file names.
+fn with_choices(arg: clap::Arg) -> clap::Arg {
+    let choices: Vec<_> = match arg.get_long() {
+        Some("hardfork") => praline_chain::spec::Hardfork::ALL
+            .iter()
+            .map(|fork| fork.name())
+            .collect(),
+        Some("like") => vec!["anvil", "ganache", "hardhat"],
+        _ => return arg,
+    };
+    arg.value_parser(choices)
+}
+
 pub(super) fn script(shell: Shell) -> Vec<u8> {
     // The generator would also offer the hidden flags, which Praline ignores or refuses.
     let all = flags::command();
@@ -20,7 +33,7 @@ pub(super) fn script(shell: Shell) -> Vec<u8> {
     let mut visible = Command::new("praline")
         .version(env!("CARGO_PKG_VERSION"))
         .disable_help_subcommand(true)
-        .args(args.cloned())
+        .args(args.cloned().map(with_choices))
         .subcommands(commands.cloned());
     let mut script = Vec::new();
     clap_complete::generate(shell, &mut visible, "praline", &mut script);

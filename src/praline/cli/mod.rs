@@ -42,6 +42,7 @@ mod status;
 mod table;
 mod tips;
 mod token;
+mod trace;
 mod transfer;
 mod verify;
 
@@ -258,6 +259,7 @@ fn run(task: Task, printer: &Printer) -> Result<(), CliError> {
         Command::Snapshot(action) => snapshot::run(&action, printer),
         Command::Publish(flags) => publish::run(&flags, printer),
         Command::Coverage(flags) => coverage::run(&flags, printer),
+        Command::Trace(flags) => trace::run(&flags, printer),
         Command::Gas(flags) => gas::run(&flags, printer),
         Command::Token(action) => token::run(&action, printer),
         Command::Import(import) => transfer::import(&import, printer),

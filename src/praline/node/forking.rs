@@ -161,7 +161,7 @@ pub(super) async fn begin(
 fn warn_without_fork(config: &ClusterConfig, dump: Option<&Dump>, printer: &Printer) {
     if !config.fork.urls.is_empty() {
         printer.warning(
-            "the dumped chain was reset and is no fork, and it continues; remove the dump, or call `anvil_reset` with `forking`",
+            "the dumped chain was reset and is not a fork, and it continues; remove the dump, or call `anvil_reset` with `forking`",
         );
     } else if let Some(record) = dump.and_then(Dump::fork) {
         printer.warning(&format!(
@@ -208,7 +208,7 @@ pub(super) async fn resume(
     let chain = backend.local();
     let Some(base) = chain.fork().map(|fork| &fork.base) else {
         printer.warning(
-            "the data directory has a chain that is no fork, and which continues; use another directory, or `anvil_reset` with `forking`",
+            "the data directory has a chain that is not a fork, and which continues; use another directory, or `anvil_reset` with `forking`",
         );
         return Ok(());
     };

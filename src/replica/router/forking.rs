@@ -59,7 +59,7 @@ impl Router {
         }
         if self.fetcher.fork_point().is_none() {
             return Err(Rejection::InvalidValue(
-                "this chain is no fork, so it cannot move to a newer block".to_owned(),
+                "this chain is not a fork, so it cannot move to a newer block".to_owned(),
             )
             .into());
         }

@@ -149,8 +149,8 @@ impl Router {
                 None => Bytes::new(),
             }),
             Ok((Request::Networks, _)) => Response::Networks(self.shared.policy.own_networks()),
-            Ok((Request::Chain(number, inner), _)) => {
-                return self.serve_chain(number, inner, encoded).await;
+            Ok((Request::Chain(id, inner), _)) => {
+                return self.serve_chain(id, inner, encoded).await;
             }
             Ok((Request::ChaosUrls { index, limit_ms }, _)) => {
                 self.wait_for(&self.shared.applied, index, limit_ms).await;

@@ -1,4 +1,4 @@
-//! Tests the sums and limits of `debug_gasProfile`. `tests/projects/stacks/profile.test.mjs` tests its names.
+//! Tests the sums and limits of `debug_gasProfile` and `debug_callTree`. `tests/projects/stacks/profile.test.mjs` tests its names.
 
 use super::loaded::{dump_of, load};
 use crate::testing::Servers;
@@ -129,4 +129,55 @@ async fn a_block_without_its_state_says_so() {
     node.write_extension(prune).await.unwrap();
     let (_, message) = servers.error(1, "debug_gasProfile", hash).await;
     assert!(message.contains("pruned"), "{message}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_call_tree_has_writes_and_events_in_order_and_a_limit() {
+    let servers = Servers::start().await;
+    // Stores 2 in slot 0 of its caller, and reverts.
+    servers
+        .call(1, "anvil_setCode", json!([INNER, "0x60025f555f5ffd"]))
+        .await;
+    servers
+        .call(
+            1,
+            "anvil_setStorageAt",
+            json!([OUTER, "0x0", format!("{:#066x}", 9)]),
+        )
+        .await;
+    let hash = send(
+        &servers,
+        "0x60015f555f5f5f5f620c0de15af45f5fa060035f55",
+        json!({}),
+    )
+    .await;
+    let tree = servers.call(2, "debug_callTree", json!([hash])).await;
+    let rows = tree["rows"].as_array().unwrap().iter();
+    let outline: Value = rows
+        .map(|row| {
+            json!([
+                row["depth"],
+                row[if row["kind"] == "write" {
+                    "text"
+                } else {
+                    "kind"
+                }],
+                row["undone"]
+            ])
+        })
+        .collect();
+    let expected = json!([
+        [0, "call", null],
+        [1, "write slot 0: 9 → 1", null],
+        [1, "call", null],
+        [2, "write slot 0: 1 → 2", true],
+        [1, "event", null],
+        [1, "write slot 0: 1 → 3", null],
+    ]);
+    assert_eq!(outline, expected);
+
+    let endless = send(&servers, "0x5b5f5f555f56", json!({})).await;
+    let tree = servers.call(2, "debug_callTree", json!([endless])).await;
+    assert!(tree["truncated"] == true && tree["rows"].as_array().unwrap().len() <= 10_000);
+    assert_eq!(tree["rows"][0]["error"], "out of gas");
 }

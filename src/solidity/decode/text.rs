@@ -35,7 +35,7 @@ const SYMBOL_MAX: usize = 16;
 /// Writes texts with the names of contracts and of dev accounts.
 #[derive(Debug)]
 pub struct Narrative<'a> {
-    decoder: Decoder<'a>,
+    pub(crate) decoder: Decoder<'a>,
     accounts: &'a [Address],
     has_units: bool,
 }
@@ -168,11 +168,11 @@ impl<'a> Narrative<'a> {
         }
     }
 
-    fn address(&self, address: Address) -> String {
+    pub(crate) fn address(&self, address: Address) -> String {
         self.name(address).unwrap_or_else(|| address.to_string())
     }
 
-    fn list(&self, arguments: &[Argument]) -> String {
+    pub(crate) fn list(&self, arguments: &[Argument]) -> String {
         let mut text = Notation::Brief(&|address| self.address(address)).list(arguments);
         if let Some((end, _)) = text.char_indices().nth(ARGUMENTS_MAX) {
             text.replace_range(end.., "…");

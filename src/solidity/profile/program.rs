@@ -16,9 +16,9 @@ use std::{
 };
 
 /// The code or init code of a known contract.
-pub(super) struct Program<'a> {
+pub(crate) struct Program<'a> {
     name: &'a str,
-    pub(super) map: CodeMap<'a>,
+    pub(crate) map: CodeMap<'a>,
     /// The jumps into functions, and whether their target is a constant.
     calls: HashMap<u32, bool>,
     /// The whole spans of the functions and modifiers with a name.
@@ -42,7 +42,7 @@ pub(super) struct Call<'a> {
 
 impl<'a> Program<'a> {
     /// Returns `None` without a source map.
-    pub(super) fn new(contract: &'a Compiled, code: &[u8], is_creation: bool) -> Option<Self> {
+    pub(crate) fn new(contract: &'a Compiled, code: &[u8], is_creation: bool) -> Option<Self> {
         let (text, sources) = contract.source_map(is_creation)?;
         let map = CodeMap::new(code, text, sources);
         let (mut calls, mut follows_push) = (HashMap::new(), false);
@@ -73,7 +73,7 @@ impl<'a> Program<'a> {
     }
 
     /// Returns the functions and modifiers with a name.
-    pub(super) fn named(&self, name: &str) -> &[Span<'a>] {
+    pub(crate) fn named(&self, name: &str) -> &[Span<'a>] {
         self.functions.get(name).map_or(&[], Vec::as_slice)
     }
 
@@ -126,7 +126,7 @@ impl<'a> Program<'a> {
 }
 
 /// Returns whether a span is in a modifier.
-pub(super) fn is_modifier(span: &Span<'_>) -> bool {
+pub(crate) fn is_modifier(span: &Span<'_>) -> bool {
     let text = span.source.text.get(span.function.range.clone());
     text.is_some_and(|text| text.starts_with("modifier"))
 }

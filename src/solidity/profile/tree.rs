@@ -1,10 +1,7 @@
 //! Collects the nodes of a profile. Equal children of a node are one node.
 
 use super::ProfileNode;
-use crate::{
-    code_map::Span,
-    outline::{Owner, Source},
-};
+use crate::{code_map::Span, outline::Source};
 use alloy::primitives::{Address, Selector};
 use std::collections::HashMap;
 
@@ -27,10 +24,10 @@ pub(super) struct Label<'a> {
 
 /// The node that gets some gas.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Place {
-    node: usize,
+pub(crate) struct Place {
+    pub(crate) node: usize,
     /// Whether it stands for a descendant that a limit has left out.
-    is_substitute: bool,
+    pub(crate) is_substitute: bool,
 }
 
 impl Place {
@@ -59,6 +56,26 @@ pub(super) struct Tree<'a> {
     /// By the parent and the label.
     index: HashMap<(usize, Label<'a>), usize>,
     pub(super) is_truncated: bool,
+}
+
+impl<'a> super::walk::Functions<'a> for Tree<'a> {
+    fn enter_function(&mut self, caller: Place, span: &Span<'a>) -> Place {
+        let (source, function) = (span.source, span.function);
+        let start = function.range.start;
+        let is_modifier = super::program::is_modifier(span);
+        let label = Label {
+            kind: if is_modifier { "modifier" } else { "function" },
+            contract: span.contract(),
+            function: Some(&function.name),
+            declaration: Some((&source.path, start)),
+            ..Label::default()
+        };
+        let place = self.enter(caller, label);
+        if !place.is_substitute {
+            self.nodes[place.node].source = Some(source);
+        }
+        place
+    }
 }
 
 impl<'a> Tree<'a> {
@@ -100,27 +117,6 @@ impl<'a> Tree<'a> {
         };
         self.nodes[node].count += 1;
         Place { node, ..caller }
-    }
-
-    /// Counts a call of the function or modifier that has a span, and returns its place.
-    pub(super) fn enter_function(&mut self, caller: Place, span: &Span<'a>) -> Place {
-        let (source, function) = (span.source, span.function);
-        let start = function.range.start;
-        let contract = source.contracts.iter().rfind(|(_, at)| *at < start);
-        let contract = contract.filter(|_| function.owner != Owner::File);
-        let is_modifier = super::program::is_modifier(span);
-        let label = Label {
-            kind: if is_modifier { "modifier" } else { "function" },
-            contract: contract.map(|(name, _)| name.as_str()),
-            function: Some(&function.name),
-            declaration: Some((&source.path, start)),
-            ..Label::default()
-        };
-        let place = self.enter(caller, label);
-        if !place.is_substitute {
-            self.nodes[place.node].source = Some(source);
-        }
-        place
     }
 
     pub(super) fn charge(&mut self, place: Place, gas: u64) {

@@ -8,7 +8,7 @@
 
 use super::{
     program::{Call, Program, is_modifier},
-    tree::{Place, Tree},
+    tree::Place,
 };
 use crate::{
     code_map::Span,
@@ -27,6 +27,12 @@ const SWAP16: u8 = 0x9f;
 const REVERT: u8 = 0xfd;
 /// The EVM's stack has no room for more return addresses.
 const ACTIVE_MAX: usize = 1024;
+
+/// Receives the functions that a walk finds.
+pub(crate) trait Functions<'a> {
+    /// Adds a call of a function or a modifier, and returns its place.
+    fn enter_function(&mut self, caller: Place, span: &Span<'a>) -> Place;
+}
 
 /// A function that has begun, and has not ended.
 struct Active<'p, 'a> {
@@ -69,7 +75,7 @@ struct Origin<'a> {
     name: Option<&'a str>,
 }
 
-pub(super) struct Walk<'p, 'a> {
+pub(crate) struct Walk<'p, 'a> {
     program: &'p Program<'a>,
     top: Active<'p, 'a>,
     callers: Vec<Active<'p, 'a>>,
@@ -84,7 +90,7 @@ pub(super) struct Walk<'p, 'a> {
 
 impl<'p, 'a> Walk<'p, 'a> {
     /// `entry` is the name of the called function, and `home` the node of the frame.
-    pub(super) fn new(program: &'p Program<'a>, entry: Option<&'a str>, home: Place) -> Self {
+    pub(crate) fn new(program: &'p Program<'a>, entry: Option<&'a str>, home: Place) -> Self {
         let inline = entry.filter(|name| [CONSTRUCTOR, FALLBACK, RECEIVE].contains(name));
         let code = inline.map_or(&[][..], |name| program.named(name));
         Self {
@@ -98,8 +104,13 @@ impl<'p, 'a> Walk<'p, 'a> {
         }
     }
 
+    /// Returns the number of functions that wait for the running one.
+    pub(crate) fn depth(&self) -> usize {
+        self.callers.len()
+    }
+
     /// Returns the place of the frame's next instruction.
-    pub(super) fn advance(&mut self, step: &Step, tree: &mut Tree<'a>) -> Place {
+    pub(crate) fn advance(&mut self, step: &Step, tree: &mut dyn Functions<'a>) -> Place {
         let (program, pc) = (self.program, step.position.pc);
         let span = program.map.span(pc);
         self.steps += 1;
@@ -135,7 +146,7 @@ impl<'p, 'a> Walk<'p, 'a> {
     }
 
     /// Begins a function, unless its name is in doubt.
-    fn enter(&mut self, call: Call<'a>, callee: &'p Span<'a>, tree: &mut Tree<'a>) {
+    fn enter(&mut self, call: Call<'a>, callee: &'p Span<'a>, tree: &mut dyn Functions<'a>) {
         if self.callers.len() == ACTIVE_MAX {
             return;
         }
@@ -162,7 +173,7 @@ impl<'p, 'a> Walk<'p, 'a> {
     }
 
     /// Moves between a function and its modifiers.
-    fn follow_modifiers(&mut self, span: &Span<'a>, pc: u32, tree: &mut Tree<'a>) {
+    fn follow_modifiers(&mut self, span: &Span<'a>, pc: u32, tree: &mut dyn Functions<'a>) {
         let (top, function) = (&mut self.top, span.function);
         if top.code.iter().any(|own| own.is_in(function)) {
             top.modifier = None;

@@ -104,3 +104,27 @@ test('a derived layout stops where it would have to guess', () => {
     assert.deepEqual([storage.map(({ label }) => label), isComplete], [labels, false], text);
   }
 });
+
+test('a namespace lies where its code puts it, or is marked as unsure', () => {
+  const formula = 'keccak256(abi.encode(uint256(keccak256("example.main")) - 1)) & ~bytes32(uint256(0xff))';
+  for (const [value, slot, warning] of [[`0x${ROOT.toString(16)}`, ROOT], [formula, ROOT], ['0x1200', 0x1200n, /another slot/], ['sha256("a")', ROOT, /may be wrong/]]) {
+    const text = `contract Main { ${NOTE}
+      struct S { uint total; }
+      bytes32 constant AT = ${value};
+      function s() private pure returns (S storage $) { bytes32 slot = AT; assembly { $.slot := slot } } }`;
+    const { storage, warnings } = layoutOf({ sources: [{ text }] });
+    assert.equal(BigInt(storage[0].slot), slot, value);
+    assert.match(warnings.join(), warning ?? /^$/);
+  }
+});
+
+test('a struct that an import does not list is not taken for its namesake', () => {
+  const sources = Object.entries({
+    'Market.sol': 'import {IOracle} from "./Oracle.sol"; import "./Base.sol"; contract Market { uint first; Config config; uint debt; }',
+    'Oracle.sol': 'interface IOracle {} struct Config { uint a; uint b; }',
+    'Base.sol': 'import {Config} from "./Types.sol";',
+    'Types.sol': 'struct Config { uint a; }',
+  }).map(([path, text]) => ({ path, text }));
+  const { storage, isComplete } = layoutOf({ name: 'Market', sources });
+  assert.deepEqual([storage.map(({ label }) => label), isComplete], [['first'], false]);
+});

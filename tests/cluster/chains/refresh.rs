@@ -185,7 +185,7 @@ async fn changes_stay_and_all_other_values_follow_the_network() {
             json!([{"keepChanges": true}])
         )
         .await
-        .contains("no fork")
+        .contains("not a fork")
     );
     assert!(
         refusal(

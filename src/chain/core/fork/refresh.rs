@@ -253,7 +253,9 @@ impl Chain {
     fn check_refresh(&self, Refresh { base, facts }: &Refresh) -> Result<Refreshed, Rejection> {
         let refused = |message| Err(Rejection::InvalidValue(message));
         let Some(old) = self.fork.as_ref().map(|fork| &fork.base) else {
-            return refused("this chain is no fork, so it cannot move to a newer block".to_owned());
+            return refused(
+                "this chain is not a fork, so it cannot move to a newer block".to_owned(),
+            );
         };
         let (from_block, to_block) = (old.header.number, base.header.number);
         if let (Some(old), Some(new)) = (&old.network, &base.network)

@@ -24,7 +24,7 @@ pub enum Window {
 /// A text that is no [`Window`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "`{0}` is no length of history; give a number of blocks above 0, such as 100000, or a duration with one of the units s, m, h, d and w, such as 7d"
+    "`{0}` is not a length of history; give a number of blocks above 0, such as 100000, or a duration with one of the units s, m, h, d and w, such as 7d"
 )]
 pub struct WindowError(String);
 

@@ -33,7 +33,7 @@ use revm::{
 use std::collections::VecDeque;
 
 pub use flat::FlatCallTracerOptions;
-pub(super) use flat::TransactionPosition;
+pub(super) use {flat::TransactionPosition, recorded::message_of};
 
 impl super::limits::RecordedSize for CallRecorder {
     fn recorded_bytes(&self) -> usize {

@@ -72,6 +72,12 @@ pub(super) fn describe_revert(output: &[u8]) -> String {
             format!("panic: {reason} ({code:#04x})")
         }
         Some(reason) => reason,
+        // The reason has control characters, which must not reach a terminal.
+        None if let Ok(revert) = alloy::sol_types::Revert::abi_decode(output)
+            && !revert.reason.is_empty() =>
+        {
+            revert.reason.escape_debug().to_string()
+        }
         None => match output.split_first_chunk::<4>() {
             Some((selector, data)) => {
                 let (selector, data) = (

@@ -27,6 +27,8 @@
 mod calls;
 pub mod console;
 pub mod costs;
+#[doc(hidden)]
+pub mod effects;
 mod erc7562;
 pub mod failed_run;
 pub mod failure;

@@ -34,7 +34,7 @@ pub(super) use settings::key_of;
 pub(super) use tools::{
     BrowserFlags, ConfigFlag, CoverageFlags, ExportFlags, ForkAction, ForkExportFlags, GasFlags,
     InstancesAction, KeysFlags, PublishFlags, SimFlags, SnapshotAction, StatusFlags, TokenAction,
-    TransferFlags,
+    TraceFlags, TransferFlags,
 };
 pub(super) use values::random_phrase;
 
@@ -163,6 +163,8 @@ pub(super) enum Command {
     Coverage(CoverageFlags),
     /// Show the gas by function that a cluster with `--gas-report` has measured
     Gas(GasFlags),
+    /// Show the calls, internal functions, storage writes and events of a mined transaction
+    Trace(TraceFlags),
     /// Create, list and revoke the tokens of a running cluster
     #[command(subcommand)]
     Token(TokenAction),

@@ -131,6 +131,14 @@ fn percent(text: &str) -> Result<f64, String> {
 }
 
 #[derive(Debug, Args)]
+pub(in crate::cli) struct TraceFlags {
+    /// Hash of the transaction
+    pub(in crate::cli) hash: alloy::primitives::B256,
+    #[command(flatten)]
+    pub(in crate::cli) node: OneNode,
+}
+
+#[derive(Debug, Args)]
 pub(in crate::cli) struct GasFlags {
     /// Compare with an earlier JSON report, and exit with code 1 if a function's minimum, median or maximum has risen
     #[arg(long, value_name = "FILE")]
@@ -203,6 +211,7 @@ pub(in crate::cli) struct OneNode {
     #[arg(
         short,
         long,
+        short_alias = 'r',
         value_name = "URL",
         env = "PRALINE_URL",
         default_value = "http://127.0.0.1:8545"

@@ -1,5 +1,6 @@
 //! Tracing and debugging: `debug_*`, `trace_*`, `ots_*` and `testing_*`.
 
+mod call_tree;
 mod measured;
 pub(crate) mod ots;
 mod parity;
@@ -13,6 +14,7 @@ pub(crate) mod trace;
 use super::table::Method;
 
 pub(super) static TABLES: &[&[Method]] = &[
+    call_tree::METHODS,
     measured::METHODS,
     ots::METHODS,
     parity::METHODS,

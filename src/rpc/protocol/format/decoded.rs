@@ -26,6 +26,9 @@ pub(crate) fn contract(out: &mut Vec<u8>, identity: &Identity, unit: &Unit) {
 pub(crate) fn artifact(contract: &Compiled, with_sources: bool) -> Json {
     Json::object(|o| {
         o.text("name", &contract.name);
+        if contract.is_of_vyper() {
+            o.bool("vyper", true);
+        }
         let (abi, layout) = (contract.abi_json(), contract.storage_layout().to_string());
         o.key("abi").extend_from_slice(abi.get().as_bytes());
         o.key("storageLayout").extend_from_slice(layout.as_bytes());
@@ -106,7 +109,7 @@ fn arguments(o: &mut Object<'_>, key: &str, arguments: &[Argument]) {
     });
 }
 
-fn value(out: &mut Vec<u8>, decoded: &Value) {
+pub(crate) fn value(out: &mut Vec<u8>, decoded: &Value) {
     match decoded {
         Value::Bool(true) => out.extend_from_slice(b"true"),
         Value::Bool(false) => out.extend_from_slice(b"false"),

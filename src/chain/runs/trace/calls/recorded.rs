@@ -167,7 +167,7 @@ fn logs_of(call: &Call, record: &ReceiptRecord, options: CallTracerOptions) -> V
 }
 
 /// Returns geth's error message for a result, without the details of the last instruction; `None` for a success.
-fn message_of(status: InstructionResult) -> Option<String> {
+pub(in crate::trace) fn message_of(status: InstructionResult) -> Option<String> {
     if status.is_ok() {
         return None;
     }

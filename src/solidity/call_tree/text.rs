@@ -1,0 +1,139 @@
+//! Describes the rows of a call tree for a terminal.
+
+use super::{InternalCall, Slot, Subject};
+use crate::{Cause, Narrative, values::Notation};
+use alloy::primitives::{Address, B256, U256};
+use praline_chain::evm::trace::{
+    console::line_of_call,
+    effects::{Effect, FrameEffects},
+    paths::Frame,
+    tree::TreeNames as _,
+};
+
+/// Writes a word as a number, unless it looks like a hash, an address or packed values.
+fn word_text(word: U256) -> String {
+    if word.bit_len() <= 128 {
+        word.to_string()
+    } else {
+        B256::from(word).to_string()
+    }
+}
+
+impl Narrative<'_> {
+    /// Describes a row in one line.
+    #[doc(hidden)]
+    pub fn row(&self, subject: &Subject<'_>) -> String {
+        crate::printable(&match subject {
+            Subject::Call(frame, effects) => self.frame_text(frame, effects),
+            Subject::Function(call) => self.function_text(call),
+            Subject::Effect(effect, code) => self.effect_text(effect, *code),
+        })
+    }
+
+    fn frame_text(&self, frame: &Frame, effects: &FrameEffects) -> String {
+        if let Some(line) = frame.address.and_then(|to| line_of_call(to, &frame.input)) {
+            return format!("console: {line}");
+        }
+        let input = if frame.address.is_some() {
+            &frame.input
+        } else {
+            &frame.code
+        };
+        let call = self.headline(None, frame.address, input, effects.value);
+        let kind = if frame.is_delegated { "delegate " } else { "" };
+        let end = match &effects.error {
+            Some(error) if effects.output.is_empty() => Some(error.clone()),
+            Some(_) => Some(match self.decoder.failure(frame.address, &effects.output) {
+                Cause::CustomError { name, arguments } => {
+                    format!("reverted with {name}({})", self.list(&arguments))
+                }
+                cause => cause.to_string(),
+            }),
+            None => match frame.address {
+                None => frame.created.map(|address| address.to_string()),
+                Some(to) => match self
+                    .decoder
+                    .call(to, input, Some(&effects.output))
+                    .and_then(|decoded| decoded.results)
+                {
+                    _ if effects.output.is_empty() => None,
+                    Some(results) => Some(self.list(&results)),
+                    None => Some(
+                        self.value_text("bytes", &crate::Value::Bytes(effects.output.to_vec())),
+                    ),
+                },
+            },
+        };
+        end.map_or_else(
+            || format!("{kind}{call}"),
+            |end| format!("{kind}{call} → {end}"),
+        )
+    }
+
+    fn value_text(&self, kind: &str, value: &crate::Value) -> String {
+        Notation::Brief(&|address| self.address(address)).value(kind, &[], value)
+    }
+
+    fn function_text(&self, call: &InternalCall<'_>) -> String {
+        let slot = |slot: &Slot<'_>| {
+            let value = slot.value.as_ref().map_or_else(
+                |_| "?".to_owned(),
+                |value| self.value_text(slot.kind, value),
+            );
+            if slot.name.is_empty() {
+                value
+            } else {
+                format!("{}: {value}", slot.name)
+            }
+        };
+        let [arguments, results] = [&call.arguments, &call.results]
+            .map(|slots| slots.iter().map(slot).collect::<Vec<_>>().join(", "));
+        let name = call.contract.map_or_else(
+            || call.name.to_owned(),
+            |contract| format!("{contract}::{}", call.name),
+        );
+        match (call.is_modifier, results.is_empty()) {
+            (true, _) => format!("modifier {name}"),
+            (false, true) => format!("{name}({arguments})"),
+            (false, false) => format!("{name}({arguments}) → {results}"),
+        }
+    }
+
+    fn effect_text(&self, effect: &Effect, code: Option<Address>) -> String {
+        match effect {
+            Effect::Write {
+                slot,
+                before,
+                after,
+                ..
+            } => {
+                format!(
+                    "write slot {}: {} → {}",
+                    word_text(*slot),
+                    before.map_or_else(|| "?".to_owned(), word_text),
+                    word_text(*after)
+                )
+            }
+            Effect::Log(log) => match self
+                .event(log.address, log)
+                .or_else(|| self.event(code?, log))
+            {
+                Some((name, fields)) => {
+                    let fields: Vec<_> = fields
+                        .iter()
+                        .map(|(name, value)| format!("{name}: {value}"))
+                        .collect();
+                    format!("emit {name}({})", fields.join(", "))
+                }
+                None => format!(
+                    "emit {:?} {}",
+                    log.topics(),
+                    self.value_text("bytes", &crate::Value::Bytes(log.data.data.to_vec()))
+                ),
+            },
+            Effect::SelfDestruct { target, value } => {
+                format!("selfdestruct with {value} wei to {}", self.address(*target))
+            }
+        }
+    }
+}
