@@ -82,34 +82,7 @@ impl Applier {
                 None => chain.apply_built(&entry, blocks, digest).map_err(fatal)?,
             }
         } else {
-            let digest = keccak256(&payload.0);
-            let envelope = Envelope::decode(&payload.0).map_err(fatal)?;
-            self.check_history(&envelope.entry)?;
-            let history = &*self.shared.archive;
-            let is_long = chain.takes_long(&envelope);
-            let applied = block_in_place_if(is_long, || {
-                chain.apply_envelope(&envelope, digest, at, history)
-            })
-            .map_err(|error| {
-                if let ApplyError::Divergence(divergence) = &error {
-                    let divergence = Arc::new((**divergence).clone());
-                    (self.shared.events)(ChainEvent::Diverged(divergence));
-                }
-                fatal(error)
-            })?;
-            match &envelope.extension {
-                _ if applied.skipped => {}
-                Some(Extension::Traces(traces)) => history.add_traces(traces),
-                Some(Extension::Chaos(step)) => self.shared.chaos_urls.applied(step),
-                Some(Extension::Catalogue(change)) => {
-                    let chains = self.shared.chains.as_ref();
-                    chains
-                        .map_or(Ok(()), |chains| chains.follow(change, at.index))
-                        .map_err(fatal)?;
-                }
-                _ => {}
-            }
-            applied
+            self.execute(chain, payload, at)?
         };
         if !applied.skipped {
             applied.chain.set_log_position(at);
@@ -118,6 +91,60 @@ impl Applier {
                 block_in_place(|| archive.change_contracts(&change, version)).map_err(fatal)?;
             }
         }
+        Ok(applied)
+    }
+
+    /// Executes an entry that was not built here.
+    fn execute(
+        &self,
+        mut chain: Arc<Chain>,
+        payload: &Payload,
+        at: LogPosition,
+    ) -> Result<Applied, ApplicationError> {
+        let work = self
+            .shared
+            .siblings
+            .get()
+            .and_then(|siblings| siblings.take(payload));
+        let digest = work
+            .as_ref()
+            .map_or_else(|| keccak256(&payload.0), |work| work.digest);
+        let envelope = match work.as_ref().and_then(|work| work.load.clone()) {
+            Some(entry) => Envelope {
+                entry,
+                extension: None,
+            },
+            None => Envelope::decode(&payload.0).map_err(fatal)?,
+        };
+        if let Some(work) = work {
+            Arc::make_mut(&mut chain).expect_states(Some(Arc::clone(&work.states)));
+        }
+        self.check_history(&envelope.entry)?;
+        let history = &*self.shared.archive;
+        let is_long = chain.takes_long(&envelope);
+        let mut applied = block_in_place_if(is_long, || {
+            chain.apply_envelope(&envelope, digest, at, history)
+        })
+        .map_err(|error| {
+            if let ApplyError::Divergence(divergence) = &error {
+                let divergence = Arc::new((**divergence).clone());
+                (self.shared.events)(ChainEvent::Diverged(divergence));
+            }
+            fatal(error)
+        })?;
+        match &envelope.extension {
+            _ if applied.skipped => {}
+            Some(Extension::Traces(traces)) => history.add_traces(traces),
+            Some(Extension::Chaos(step)) => self.shared.chaos_urls.applied(step),
+            Some(Extension::Catalogue(change)) => {
+                let chains = self.shared.chains.as_ref();
+                chains
+                    .map_or(Ok(()), |chains| chains.follow(change, at.index))
+                    .map_err(fatal)?;
+            }
+            _ => {}
+        }
+        applied.chain.expect_states(None);
         Ok(applied)
     }
 

@@ -299,6 +299,9 @@ impl Shared {
 
     /// Stores the blocks that the producer built, for the applier.
     pub(super) fn put_built(&self, built: Built) {
+        if let Some(siblings) = self.siblings.get() {
+            siblings.offer(&built);
+        }
         let mut queue = self.built.lock();
         if queue.len() >= BUILT_MAX {
             queue.pop_front();

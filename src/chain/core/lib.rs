@@ -104,6 +104,8 @@ pub struct Chain {
     settings: settings::Settings,
     snapshots: cheats::snapshot::Snapshots,
     sessions: session::Sessions,
+    /// The states that another member has computed for the next blocks; see [`Chain::expect_states`].
+    expected: Option<Arc<std::collections::BTreeMap<u64, state::State>>>,
     kv_entries: kv::KvEntries,
     tokens: tokens::Tokens,
     startup: startup::Startup,
@@ -153,6 +155,7 @@ impl Chain {
             settings: settings::Settings::new(&spec),
             snapshots: cheats::snapshot::Snapshots::default(),
             sessions: session::Sessions::default(),
+            expected: None,
             kv_entries: kv::KvEntries::default(),
             tokens: tokens::Tokens::default(),
             startup: startup::Startup::default(),

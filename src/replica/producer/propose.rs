@@ -98,6 +98,7 @@ impl Producer {
         built: Vec<praline_chain::BuiltBlock>,
         replies: Vec<Reply>,
     ) {
+        let is_push = matches!(body, Body::KvPut { .. });
         let share = self.wait_for_room(&body, &built).await;
         let continues =
             continues(&answers, built.len()) || replies.iter().any(|reply| reply.has_begun);
@@ -158,8 +159,11 @@ impl Producer {
             self.respond_early(first.map(|(request, _)| request));
         }
         self.wait_for(committed, first, replies, continues);
-        // openraft accepts the entry before the next write is processed.
-        yield_now().await;
+        // openraft accepts the entry before the next write is executed. Pushes execute nothing, so a row of them reaches
+        // it together, and shares its messages and its sync.
+        if !is_push {
+            yield_now().await;
+        }
     }
 
     /// Waits until the log and the followers can take an entry, and returns its share of their [window](crate::pace).

@@ -100,74 +100,68 @@ impl Router {
 
     /// Serves a peer's request.
     pub(crate) async fn serve(&self, encoded: &[u8]) -> Bytes {
-        let response = match message::decode_with(encoded) {
-            Ok((
-                Request::Write {
-                    request,
-                    write,
-                    limit_ms,
-                },
-                anchor,
-            )) => {
+        let (request, anchor) = match message::decode_with(encoded) {
+            Ok(decoded) => decoded,
+            Err(error) => {
+                tracing::warn!(%error, "refused a peer's message");
+                return message::encode(&Response::ReadIndex(Err(None))).unwrap_or_default();
+            }
+        };
+        let response = match request {
+            Request::Write {
+                request,
+                write,
+                limit_ms,
+            } => {
                 let (command, bytes) = (Command::Write(write), encoded.len());
                 Response::Write(
                     self.submit_within((request, anchor), command, bytes, limit_ms)
                         .await,
                 )
             }
-            Ok((
-                Request::Extension {
-                    request,
-                    extension,
-                    limit_ms,
-                },
-                anchor,
-            )) => {
+            Request::Extension {
+                request,
+                extension,
+                limit_ms,
+            } => {
                 let (command, bytes) = (Command::Extension(extension), encoded.len());
                 Response::Write(
                     self.submit_within((request, anchor), command, bytes, limit_ms)
                         .await,
                 )
             }
-            Ok((Request::ReadIndex, _)) => {
+            Request::ReadIndex => {
                 let applied = self.shared.last_point();
                 let response = Response::ReadIndex(self.read_index().await);
                 return message::encode(&(response, applied)).unwrap_or_default();
             }
-            Ok((Request::Sign { number, hash }, _)) => {
+            Request::Sign { number, hash } => {
                 Response::Signed(self.certifier.sign(&self.shared.archive, number, hash))
             }
-            Ok((Request::ChangeMembers { change, again }, _)) => {
+            Request::ChangeMembers { change, again } => {
                 Response::ChangeMembers(self.log.change_members(change, again).await)
             }
-            Ok((Request::Upstream(query), _)) => return self.serve_upstream(query).await,
-            Ok((Request::Applied { index, limit_ms }, _)) => {
+            Request::Upstream(query) => return self.serve_upstream(query).await,
+            Request::Applied { index, limit_ms } => {
                 return self.serve_applied(index, limit_ms).await;
             }
-            Ok((Request::Server(message), _)) => Response::Server(match self.shared.listener() {
+            Request::Server(message) => Response::Server(match self.shared.listener() {
                 Some(listener) => listener.respond(message).await,
                 None => Bytes::new(),
             }),
-            Ok((Request::Networks, _)) => Response::Networks(self.shared.policy.own_networks()),
-            Ok((Request::Chain(id, inner), _)) => {
+            Request::Networks => Response::Networks(self.shared.policy.own_networks()),
+            Request::Chain(id, inner) => {
                 return self.serve_chain(id, inner, encoded).await;
             }
-            Ok((Request::ChaosUrls { index, limit_ms }, _)) => {
+            Request::ChaosUrls { index, limit_ms } => {
                 self.wait_for(&self.shared.applied, index, limit_ms).await;
                 Response::ChaosUrls(self.shared.chaos_urls.alive())
             }
-            Ok((
-                Request::Observer {
-                    message,
-                    index,
-                    limit_ms,
-                },
-                _,
-            )) => Response::Observer(self.serve_observer(message, index, limit_ms).await),
-            Err(error) => {
-                tracing::warn!(%error, "refused a peer's message");
-                Response::ReadIndex(Err(None))
-            }
+            Request::Observer {
+                message,
+                index,
+                limit_ms,
+            } => Response::Observer(self.serve_observer(message, index, limit_ms).await),
         };
         message::encode(&response).unwrap_or_default()
     }

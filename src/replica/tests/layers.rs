@@ -13,13 +13,14 @@ const LAYERS: [&[&str]; 6] = [
         "environment",
         "log",
         "message",
-        "siblings",
         "upstream",
     ],
     // The cluster, without any chain.
     &["certificate", "contact", "members", "pace", "policy"],
     // The applied chain.
-    &["applier", "observer", "peers", "shared", "snapshot"],
+    &[
+        "applier", "observer", "peers", "shared", "siblings", "snapshot",
+    ],
     // The ways of a write and of a read.
     &["fetcher", "producer", "read_index", "router"],
     // Whole replicas.

@@ -57,3 +57,43 @@ async fn a_follower_reads_at_once_only_if_its_leader_confirms_it() {
     cluster.disconnect(true);
     assert!(!reads_at_once(2, last), "the leader is out of reach");
 }
+
+#[tokio::test]
+async fn a_member_with_another_state_is_caught_although_it_has_the_leaders_hashes() {
+    use praline_chain::{
+        ApplyError,
+        command::{Body, Entry},
+    };
+    let [leader, other] = [1, 2].map(|value| {
+        let mut node = praline_chain::testing::TestNode::new(praline_chain::testing::spec(
+            praline_chain::spec::Hardfork::LATEST,
+        ));
+        node.cheat(Cheat::SetStorageAt {
+            address: to(),
+            slot: U256::ZERO,
+            value: U256::from(value),
+        });
+        node.chain
+    });
+    let built = leader
+        .build_block_of(&[], leader.head().header.timestamp + 1, None)
+        .unwrap();
+    let [same, different] = [leader, other].map(|mut chain| {
+        chain.expect_states(Some(std::sync::Arc::new([built.numbered_state()].into())));
+        let entry = Entry {
+            base: chain.position(),
+            proposed_at_ms: 0,
+            answers: Vec::new(),
+            body: Body::Blocks(vec![built.proposal()]),
+            applied: None,
+        };
+        chain.apply(&entry, entry.base, praline_types::LogPosition::default())
+    });
+    assert!(
+        same.unwrap()
+            .chain
+            .state()
+            .is_shared_with(&built.numbered_state().1)
+    );
+    assert!(matches!(different, Err(ApplyError::Divergence(_))));
+}

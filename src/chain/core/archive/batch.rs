@@ -1,6 +1,7 @@
 //! Collects the changes of one write to a store.
 
 use super::store::{StoreError, Table};
+use std::sync::{Arc, OnceLock};
 
 /// The number of a key's bytes that one round of the sort compares.
 const ROUND_BYTES: usize = 7;
@@ -9,18 +10,20 @@ const ROUND_BYTES: usize = 7;
 #[derive(Debug, Default)]
 pub struct Batch {
     removals: Vec<Removal>,
-    tables: [TableChanges; Table::COUNT],
+    tables: [Arc<TableChanges>; Table::COUNT],
 }
 
 /// The changes of one table, in the order in which they were made. There may be millions, so they share one buffer.
-#[derive(Debug, Default)]
-struct TableChanges {
+#[derive(Clone, Debug, Default)]
+pub(super) struct TableChanges {
     bytes: Vec<u8>,
     changes: Vec<Change>,
+    /// The result of [`Self::order`], which the archives that share these changes compute once.
+    order: OnceLock<Vec<usize>>,
 }
 
 /// The place of a key in the buffer. Its value follows it, up to the next key.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Change {
     start: usize,
     key_length: u32,
@@ -29,6 +32,7 @@ struct Change {
 
 impl TableChanges {
     fn push(&mut self, key: &[u8], value: Option<&[u8]>) {
+        self.order.take();
         self.changes.push(Change {
             start: self.bytes.len(),
             key_length: key.len() as u32,
@@ -108,15 +112,19 @@ impl Removal {
 }
 
 impl Batch {
+    pub(super) fn table(&mut self, table: Table) -> &mut Arc<TableChanges> {
+        &mut self.tables[table as usize]
+    }
+
     /// Sets a key.
     #[allow(clippy::needless_pass_by_value)] // a released signature
     pub fn put(&mut self, table: Table, key: &[u8], value: Vec<u8>) {
-        self.tables[table as usize].push(key, Some(&value));
+        Arc::make_mut(self.table(table)).push(key, Some(&value));
     }
 
     /// Removes a key if it exists.
     pub fn delete(&mut self, table: Table, key: &[u8]) {
-        self.tables[table as usize].push(key, None);
+        Arc::make_mut(self.table(table)).push(key, None);
     }
 
     /// Removes all entries of a table above a key, before all other changes.
@@ -141,7 +149,7 @@ impl Batch {
     /// Returns the changes of one table in the order of the keys; `None` removes a key.
     pub fn changes(&self, table: Table) -> impl Iterator<Item = (&[u8], Option<&[u8]>)> {
         let table = &self.tables[table as usize];
-        let order = table.order().into_iter();
+        let order = table.order.get_or_init(|| table.order()).iter().copied();
         order.map(|index| (table.key(index), table.value(index)))
     }
 }

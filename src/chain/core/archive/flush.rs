@@ -26,6 +26,7 @@ pub(super) fn batch(
     checkpoint: Vec<u8>,
     store: &dyn Store,
     stored: Option<State>,
+    shared: Option<&super::SharedRows>,
 ) -> Result<Batch, StoreError> {
     let mut batch = Batch::default();
     let state = &head.state;
@@ -55,7 +56,29 @@ pub(super) fn batch(
     put_codes(state, stored.as_ref(), store, &mut batch)?;
     // A reset may remove millions of keys, which a store does without a list of them.
     let is_reset = layer.revert.is_some_and(|point| point.version == 0);
-    put_state(state, stored.filter(|_| !is_reset), &mut batch);
+    let stored = stored.filter(|_| !is_reset);
+    batch.put(Table::Meta, meta::STATE_ROOT, state.root().to_vec());
+    let encode = |batch: &mut Batch| {
+        put_state(state, stored.clone(), batch);
+        put_history(layer, batch);
+    };
+    match shared.zip(stored.as_ref()) {
+        Some((shared, stored)) => shared.fill(&mut batch, layer, [stored, state], encode),
+        None => encode(&mut batch),
+    }
+    put_facts(layer, state, store, &mut batch)?;
+    super::traces::put(layer, store, &mut batch)?;
+    batch.put(Table::Meta, meta::CHECKPOINT, checkpoint);
+    batch.put(
+        Table::Meta,
+        meta::VERSION,
+        head.version.to_be_bytes().to_vec(),
+    );
+    Ok(batch)
+}
+
+/// Stores the values that each version has replaced.
+fn put_history(layer: &Layer, batch: &mut Batch) {
     for (address, versions) in &layer.accounts {
         for (version, before) in versions {
             let key = account_history_key(*address, *version);
@@ -71,15 +94,6 @@ pub(super) fn batch(
     for (version, changed) in &layer.changes {
         batch.put(Table::Changes, &version.to_be_bytes(), changed.encode());
     }
-    put_facts(layer, state, store, &mut batch)?;
-    super::traces::put(layer, store, &mut batch)?;
-    batch.put(Table::Meta, meta::CHECKPOINT, checkpoint);
-    batch.put(
-        Table::Meta,
-        meta::VERSION,
-        head.version.to_be_bytes().to_vec(),
-    );
-    Ok(batch)
 }
 
 /// Stores new facts, and removes those of an earlier fork.
@@ -106,7 +120,6 @@ fn put_facts(
 
 /// Stores the keys in which a state differs from the stored one, or else replaces that whole.
 fn put_state(state: &State, stored: Option<State>, batch: &mut Batch) {
-    batch.put(Table::Meta, meta::STATE_ROOT, state.root().to_vec());
     if stored.is_none() {
         for table in [Table::Accounts, Table::Slots] {
             batch.remove_above(table, &[], |_, _| Ok(Vec::new()));

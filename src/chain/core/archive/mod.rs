@@ -44,6 +44,7 @@ mod sweep;
 #[cfg(test)]
 pub(crate) mod tests;
 mod traces;
+mod twins;
 
 pub use crate::store_error::Pruned;
 pub use attic::BRANCH_KEPT_BLOCKS;
@@ -59,6 +60,8 @@ pub(crate) use snapshot::REQUESTS;
 pub use store::{
     Batch, Entries, Entry, KeyRange, Order, Removal, Store, StoreError, StoreSnapshot, Table, Visit,
 };
+#[doc(hidden)]
+pub use twins::SharedRows;
 
 use crate::{
     block::BlockRecord,
@@ -170,6 +173,7 @@ pub struct Archive {
     sweeper: Mutex<sweep::Sweeper>,
     /// Whether the store is known to have no entries of named chains that have ended.
     lacks_ended: AtomicBool,
+    shared_rows: std::sync::OnceLock<SharedRows>,
     /// The archives of the named chains in memory, which are swept with this one.
     nested: Mutex<Vec<std::sync::Weak<Self>>>,
     trace_cache: Mutex<traces::TraceCache>,
@@ -222,6 +226,7 @@ impl Archive {
             attic: Arc::default(),
             sweeper: Mutex::default(),
             lacks_ended: AtomicBool::new(false),
+            shared_rows: std::sync::OnceLock::new(),
             nested: Mutex::default(),
             trace_cache: Mutex::default(),
             remembered: remembered::Remembered::default(),
@@ -345,6 +350,12 @@ impl Archive {
         self.sweep_step().map(drop)
     }
 
+    /// Connects this archive with those of the same chain in this process, once.
+    #[doc(hidden)]
+    pub fn share_rows(&self, rows: SharedRows) {
+        self.shared_rows.get_or_init(|| rows);
+    }
+
     /// Writes the layers. The caller holds the `flushing` lock.
     fn write_layers(&self) -> Result<(), StoreError> {
         // The rest of a failed flush.
@@ -369,7 +380,14 @@ impl Archive {
             let checkpoint = head.checkpoint.encode_without_parts();
             let bytes = checkpoint.len();
             let stored = self.stored_state.lock().clone();
-            let mut batch = flush::batch(layer, head, checkpoint, &*self.store, stored)?;
+            let mut batch = flush::batch(
+                layer,
+                head,
+                checkpoint,
+                &*self.store,
+                stored,
+                self.shared_rows.get(),
+            )?;
             head.checkpoint.write_parts(&*self.store, &mut batch)?;
             if self.inherited_bytes.is_none() {
                 self.attic.save_from(&*self.store, layer.replaces_from())?;

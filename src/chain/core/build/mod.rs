@@ -69,6 +69,12 @@ pub struct BuiltBlock {
 }
 
 impl BuiltBlock {
+    /// Returns the block's number, and the state after it.
+    #[doc(hidden)]
+    pub fn numbered_state(&self) -> (u64, State) {
+        (self.block.header.number, self.state.clone())
+    }
+
     /// Returns the block as a log entry carries it.
     pub fn proposal(&self) -> ProposedBlock {
         ProposedBlock {
@@ -254,7 +260,14 @@ impl Chain {
         if !validation.is_import() {
             self.withhold_reward(&header, &mut overlay)?;
         }
-        let (state, diff) = overlay.finish();
+        let (mut state, diff) = overlay.finish();
+        if let Some(expected) = self
+            .expected
+            .as_ref()
+            .and_then(|states| states.get(&header.number))
+        {
+            state.share(expected);
+        }
         seal(&mut header, &executed, &state, transactions_root);
         let console_callers = executed.console_callers;
         let block = BlockRecord {

@@ -293,6 +293,12 @@ impl Chain {
         self.last_entry.term = at.term;
     }
 
+    /// Sets the states that another member has computed, by block number. A block with an equal state reuses its hashes.
+    #[doc(hidden)]
+    pub fn expect_states(&mut self, states: Option<Arc<std::collections::BTreeMap<u64, State>>>) {
+        self.expected = states;
+    }
+
     /// Shares the memory of another member's state, if that equals this chain's.
     pub fn share_state(&mut self, other: &State) {
         self.state.share(other);

@@ -437,6 +437,7 @@ impl Chain {
             settings: wire.settings,
             snapshots: Snapshots::new(live, wire.next_snapshot),
             sessions,
+            expected: None,
             tokens: wire.tokens,
             appendix: wire.appendix,
             kv_entries: values.into_iter().collect(),
