@@ -107,6 +107,22 @@ impl RelayMessage {
         }
     }
 
+    /// Adds an encoded message to those that wait for a socket. Data joins the waiting data of its circuit.
+    #[doc(hidden)]
+    pub fn enqueue(waiting: &mut Vec<Vec<u8>>, message: Vec<u8>) {
+        if let Some((head @ [7, ..], bytes)) = message.split_first_chunk::<5>()
+            && let Some(last) = waiting
+                .iter_mut()
+                .rfind(|other| other.get(1..5) == Some(&head[1..]))
+            && last[0] == head[0]
+            && last.len() + bytes.len() <= DATA_BYTES_MAX
+        {
+            last.extend_from_slice(bytes);
+        } else {
+            waiting.push(message);
+        }
+    }
+
     /// Decodes a message; `None` if the bytes are invalid.
     pub fn decode(message: &[u8]) -> Option<Self> {
         let (kind, rest) = message.split_first()?;

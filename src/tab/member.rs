@@ -80,12 +80,23 @@ pub(crate) enum TabError {
     Member(#[from] AssembleError),
 }
 
-/// Sends to the relay through the worker.
+/// Sends to the relay through the worker. A WebSocket message costs a browser more than a push does, so what the
+/// ready tasks send goes out together.
 struct HostSocket;
 
 impl RelaySocket for HostSocket {
     fn send(&self, message: Vec<u8>) {
-        host::relay(&message);
+        static WAITING: parking_lot::Mutex<Vec<Vec<u8>>> = parking_lot::Mutex::new(Vec::new());
+        let mut waiting = WAITING.lock();
+        if waiting.is_empty() {
+            crate::executor::spawn(Box::pin(async {
+                let messages = std::mem::take(&mut *WAITING.lock());
+                for message in messages {
+                    host::relay(&message);
+                }
+            }));
+        }
+        praline_net::relay::RelayMessage::enqueue(&mut waiting, message);
     }
 }
 

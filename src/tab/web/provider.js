@@ -13,6 +13,8 @@ import { startWorker } from './start-worker.js';
 
 const server = new URL('/', import.meta.url);
 const EARLY_MAX = 100;
+/** The pushes that the node works on at once. The others wait here, where their time limit has not begun. */
+const PUSHES_MAX = 256;
 
 /** The error for a member that is unknown or runs in another tab. `free`: the free slots. */
 export class SlotTaken extends Error {
@@ -77,6 +79,8 @@ export class Member extends EventTarget {
   #calls = new Map(); // pending calls, by id
   #listeners = new Map(); // by subscription
   #early = []; // notifications that came before their subscription's id: [id, event]
+  #outbox = []; // the calls of this turn, which share one message
+  #pushes = { running: 0, waiting: [] };
   #end; // why the node has ended
 
   constructor(worker, slot, name) {
@@ -84,7 +88,10 @@ export class Member extends EventTarget {
     this.slot = slot;
     this.name = name;
     this.#worker = worker;
-    worker.onmessage = ({ data }) => this.#receive(data);
+    worker.onmessage = ({ data }) => {
+      // A listener that throws must not keep the other messages from their callers.
+      for (const message of [data].flat()) queueMicrotask(() => this.#receive(message));
+    };
     worker.onerror = ({ message }) => this.#fail(message || 'the worker ended');
     addEventListener('pagehide', () => worker.postMessage({ name: 'flush' }));
   }
@@ -130,15 +137,28 @@ export class Member extends EventTarget {
       if (this.#end) return reject(this.#end);
       const id = this.#next++;
       this.#calls.set(id, { resolve, reject });
-      this.#worker.postMessage({ id, text });
+      if (this.#outbox.push({ id, text }) === 1) queueMicrotask(() => this.#worker.postMessage(this.#outbox.splice(0)));
     });
   }
 
   async request(method, params = []) {
-    const answer = await this.send(JSON.stringify({ jsonrpc: '2.0', id: 1, method, params }));
-    const { result, error } = JSON.parse(answer);
+    const text = JSON.stringify({ jsonrpc: '2.0', id: 1, method, params });
+    const { result, error } = await (method === 'cluster_push' ? this.#push(text) : this.send(text).then(JSON.parse));
     if (error) throw new ProviderRpcError(error);
     return result;
+  }
+
+  /** Sends a push when it is its turn. After an outage, all waiting ones go at once, so that each fails in time. */
+  async #push(/** @type {string} */ text) {
+    const pushes = this.#pushes;
+    if (pushes.running++ >= PUSHES_MAX) await new Promise((go) => pushes.waiting.push(go));
+    let answer;
+    try {
+      return (answer = JSON.parse(await this.send(text)));
+    } finally {
+      pushes.running -= 1;
+      for (const go of pushes.waiting.splice(0, answer?.error?.data?.mayHappen === undefined ? 1 : Infinity)) go();
+    }
   }
 
   /**

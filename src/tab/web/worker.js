@@ -23,6 +23,14 @@ const { port1: turn, port2: asked } = new MessageChannel();
 turn.onmessage = () => node.run();
 addEventListener('error', ({ message }) => postMessage({ name: 'failed', text: lastError || message }));
 
+/** @type {object[]} */
+const outbox = [];
+
+/** Posts the answers and events of one turn as one message. */
+function post(/** @type {object} */ message) {
+  if (outbox.push(message) === 1) queueMicrotask(() => postMessage(outbox.splice(0)));
+}
+
 /** Throws errors of the storage as sentences, which WebAssembly passes on. */
 function onDisk(deed) {
   try {
@@ -43,12 +51,12 @@ globalThis.pralineHost = {
   relay(message) {
     if (socket?.readyState === WebSocket.OPEN) socket.send(message.slice()); // a view of memory that moves
   },
-  answer: (id, text) => postMessage({ id, text: decoder.decode(text.slice()) }),
+  answer: (id, text) => post({ id, text: decoder.decode(text.slice()) }),
   event(name, text) {
     if (name === 'started') connect();
     if (name === 'registered') pause = RETRY_MIN_MS;
     if (name === 'refused') refusal = text;
-    postMessage({ name, text });
+    post({ name, text });
   },
   print(level, text) {
     if (level === 1) lastError = text;
@@ -158,5 +166,5 @@ onmessage = ({ data }) => {
   if (data.config) start(data).catch((error) => postMessage({ name: 'failed', text: String(error) }));
   else if (data.name === 'flush') node.flush();
   else if (data.name === 'hidden') isHidden = data.isHidden;
-  else node.request(data.id, encoder.encode(data.text));
+  else for (const { id, text } of [data].flat()) node.request(id, encoder.encode(text));
 };

@@ -62,11 +62,11 @@ try {
   for (let round = 0; round < ROUNDS; round++) {
     bursts.push(await tabs[round % 3].evaluate(async () => {
       const started = performance.now();
-      await Promise.all(Array.from({ length: 1000 }, (_, number) => window.mokka.logApi.push(`key ${number}`, number)));
+      await Promise.all(Array.from({ length: 2000 }, (_, number) => window.mokka.logApi.push(`key ${number}`, number)));
       return performance.now() - started;
     }));
   }
-  row('1,000 pushes at once', ms(middle(bursts)));
+  row('2,000 pushes at once', ms(middle(bursts)));
   const term = await termOf(first);
   await tabs[leader].close();
   const started = performance.now();
