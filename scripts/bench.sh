@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Compares Praline with anvil 1.7.1 and Hardhat's node on this machine, and prints a Markdown table with ratios.
+# Compares Praline with anvil 1.7.1, ganache 7.9.2 and Hardhat's node on this machine, and prints a Markdown table with ratios.
 #
 #   scripts/bench.sh [--quick] [--rounds N] [--targets anvil,single,three,…] [--data FOLDER]
 #   scripts/bench.sh --baseline PROGRAM                   also measures another version by turns, and prints ratios to it
@@ -18,16 +18,16 @@
 #
 # With PRALINE=PROGRAM, all but --fork measure that program instead of building one.
 #
-# Needs Rust, Node and npm; anvil and Hardhat come from npm, pinned by lock files. With strace it also measures a slow disk. No
+# Needs Rust, Node and npm; the other nodes come from npm, pinned by lock files. With strace it also measures a slow disk. No
 # other load should run on the machine meanwhile. All traffic stays on the loopback interface.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-# Builds the program as it is released, unless PRALINE names one.
+# Builds the program as `cargo install` does, unless PRALINE names one.
 program() {
     if [[ -z "${PRALINE:-}" ]]; then
-        cargo build --locked --profile dist --package praline --features js-tracer
-        export PRALINE="${CARGO_TARGET_DIR:-$PWD/target}/dist/praline"
+        cargo build --locked --release --package praline
+        export PRALINE="${CARGO_TARGET_DIR:-$PWD/target}/release/praline"
     fi
 }
 
@@ -40,11 +40,9 @@ fi
 if [[ "${1:-}" == --instructions ]]; then
     shift
     command -v valgrind >/dev/null || { echo "--instructions needs valgrind" >&2 && exit 2; }
-    baseline=${PRALINE_BASELINE:-$(PRALINE_PROFILE=dist scripts/old.sh --last)}
+    baseline=${PRALINE_BASELINE:-$(PRALINE_PROFILE=release scripts/old.sh --last)}
     [[ -n $baseline ]] || exit 1
-    # Like the earlier release, this build has the default features.
-    [[ -n "${PRALINE:-}" ]] || cargo build --locked --profile dist --package praline
-    export PRALINE="${PRALINE:-${CARGO_TARGET_DIR:-$PWD/target}/dist/praline}"
+    program
     exec node benches/everyday/instructions.mjs "$baseline" "$@"
 fi
 if [[ "${1:-}" == --growth ]]; then
@@ -65,7 +63,7 @@ if [[ "${1:-}" == --month ]]; then
     program
     exec node benches/month/main.mjs "$@"
 fi
-for project in tests/clients tests/projects/hardhat2; do
+for project in tests/clients tests/projects/hardhat2 tests/projects/like; do
   scripts/npm_install.sh "$project" >&2
 done
 if [[ "${1:-}" == --fork-contracts ]]; then
@@ -88,12 +86,11 @@ fi
 if [[ "${1:-}" == --fork ]]; then
     shift
     anvil=$(cd tests/clients && node -e "import('./lib/serve.mjs').then((serve) => console.log(serve.foundry('anvil')))")
-    npm install --prefix target/ganache --ignore-scripts --no-audit --no-fund ganache@7.9.2 >&2
     hardhat="$PWD/tests/projects/hardhat2"
     export HARDHAT_DISABLE_TELEMETRY_PROMPT=true
     exec cargo bench --locked --bench fork -- \
         --anvil "$anvil" \
-        --target "ganache=node $PWD/target/ganache/node_modules/ganache/dist/node/cli.js --server.port {port} --fork.url {url}" \
+        --target "ganache=node $PWD/tests/projects/like/node_modules/ganache/dist/node/cli.js --server.port {port} --fork.url {url}" \
         --target "Hardhat=env -C $hardhat node node_modules/hardhat/internal/cli/bootstrap.js node --port {port} --fork {url}" "$@"
 fi
 [[ " $* " == *" --praline "* || -n "${PRALINE_TEST_PROGRAM:-}" ]] || program

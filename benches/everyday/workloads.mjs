@@ -102,6 +102,19 @@ export const workloads = {
       };
     },
   },
+  slots: {
+    title: 'five transactions that each change N slots',
+    sizes: [5000],
+    counted: 500,
+    async prepare(url, size) {
+      // Stores the block's number in the slots from the input down to 1.
+      await rpc(url, 'anvil_setCode', [COUNTER, '0x5f355b438155600190038060025700']);
+      return async () => {
+        await repeat(5, () => transact(url, { from, to: COUNTER, data: word(size), gas: hex(150_000_000) }));
+        assert.equal(await rpc(url, 'eth_getStorageAt', [COUNTER, word(size), 'latest']), word(5));
+      };
+    },
+  },
   snapshots: {
     title: 'N × snapshot, transaction, revert',
     sizes: [150],

@@ -14,7 +14,7 @@ const DUMPS: u32 = 3;
 /// Mines blocks with a transfer each.
 pub(crate) async fn mine_transfers(server: &Server, blocks: usize) {
     let mut connection = server.connect(0).await;
-    let mut sender = Sender::funded(0, &mut connection).await;
+    let mut sender = Sender::funded(server.kind, 0, &mut connection).await;
     for transfer in sender.transfers(blocks) {
         confirm(&mut connection, &transfer).await;
     }

@@ -1,4 +1,4 @@
-//! Compares Praline with anvil and Hardhat's node in one run on one machine, and prints a Markdown table with ratios to
+//! Compares Praline with anvil, ganache and Hardhat's node in one run on one machine, and prints a Markdown table with ratios to
 //! anvil at its best.
 //!
 //! Each round starts every target anew, and rounds are interleaved. `scripts/bench.sh` installs the compared programs
@@ -87,7 +87,7 @@ struct Arguments {
 const USAGE: &str = "\
 usage: versus_anvil [--quick] [--rounds N] [--targets A,B,…] [--data DIR] [--praline PROGRAM] [--anvil PROGRAM]
                     [--baseline PROGRAM]
-targets: anvil, hardhat, ephemeral, single, default, three, processes; and plain, which is anvil without options";
+targets: anvil, hardhat, ganache, ephemeral, single, default, three, processes; and plain, which is anvil without options";
 
 /// A project with Hardhat 2.
 const HARDHAT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/projects/hardhat2");
@@ -154,7 +154,7 @@ fn arguments() -> Result<Arguments, String> {
         programs,
         baseline,
         effort,
-        kinds: kinds.unwrap_or(Kind::USUAL.to_vec()),
+        kinds: kinds.unwrap_or(Kind::DEFAULT_TARGETS.to_vec()),
         data,
     })
 }
@@ -162,7 +162,10 @@ fn arguments() -> Result<Arguments, String> {
 /// Takes one sample of each measurement.
 async fn round(kind: Kind, programs: &Programs, data: &Path, effort: Effort, report: &mut Report) {
     on_one_chain(kind, programs, data, effort, report).await;
-    on_own_chains(kind, programs, data, effort, report).await;
+    // The remaining measurements use cheats that ganache lacks.
+    if kind != Kind::Ganache {
+        on_own_chains(kind, programs, data, effort, report).await;
+    }
 }
 
 /// Runs the measurements that share a new chain, in an order in which none affects the next.
@@ -195,8 +198,10 @@ async fn on_one_chain(
     writes::one_by_one(&server, effort, report);
     writes::concurrent(&server, effort, report).await;
     reads::all(&server, effort, report).await;
-    suite::run(&server, report).await;
-    writes::full_block(&server, report).await;
+    if kind != Kind::Ganache {
+        suite::run(&server, report).await;
+        writes::full_block(&server, report).await;
+    }
     server.stop().await;
 }
 

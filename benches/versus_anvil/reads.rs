@@ -49,6 +49,9 @@ pub(crate) async fn all(server: &Server, effort: Effort, report: &mut Report) {
         ("eth_getLogs", logs, searches),
     ];
     for (method, params, count) in reads {
+        if server.kind == Kind::Ganache && method == "eth_getLogs" {
+            continue;
+        }
         let count = share(server, count);
         let cost = Cost::of(server, read(server, method, &params, count)).await;
         let name = match method {
@@ -59,22 +62,31 @@ pub(crate) async fn all(server: &Server, effort: Effort, report: &mut Report) {
     }
 }
 
-/// Returns how many of `count` reads a target gets: the same for each connection, and fewer for the slowest target.
+/// Returns how many of `count` reads a target gets: the same for each connection, and fewer for the slowest targets.
 fn share(server: &Server, count: usize) -> usize {
-    let divisor = if server.kind == Kind::Hardhat { 10 } else { 1 };
+    let divisor = match server.kind {
+        Kind::Hardhat => 10,
+        Kind::Ganache => 20,
+        _ => 1,
+    };
     (count / divisor).div_ceil(CONNECTIONS) * CONNECTIONS
 }
 
 /// Makes the contracts and the blocks, and returns the hash of a transaction.
 async fn prepare(server: &Server) -> Value {
     let mut connection = server.connect(0).await;
+    let set_code = server.kind.setter("Code");
     for (address, code) in [(READER, READER_CODE), (LOGGER, &logger_code())] {
-        let set = connection.call("hardhat_setCode", json!([address, code]));
+        let set = connection.call(&set_code, json!([address, code]));
         set.await.unwrap();
     }
     let mut hash = Value::Null;
     for _ in 0..BLOCKS_WITH_LOGS {
         hash = send_to(server, LOGGER, 100_000).await;
+        // ganache would need minutes to mine and search the blocks.
+        if server.kind == Kind::Ganache {
+            break;
+        }
         let count = format!("{:#x}", BLOCKS / BLOCKS_WITH_LOGS - 1);
         let mined = connection.call(server.kind.mine(), json!([count]));
         mined.await.unwrap();

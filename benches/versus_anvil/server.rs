@@ -20,6 +20,11 @@ const CONFIG: &str = concat!(
     env!("CARGO_MANIFEST_DIR"),
     "/../../chain-config/cluster.toml"
 );
+/// The program of ganache, which the comparing tests install.
+const GANACHE: &str = concat!(
+    env!("CARGO_MANIFEST_DIR"),
+    "/../../tests/projects/like/node_modules/ganache/dist/node/cli.js"
+);
 /// The clock ticks in a second of `/proc/PID/stat`: the same on all Linux machines.
 const TICKS_PER_SECOND: f64 = 100.0;
 
@@ -46,6 +51,8 @@ pub(crate) enum Kind {
     Anvil,
     /// Hardhat's node, without its log.
     Hardhat,
+    /// ganache, without its log.
+    Ganache,
     Ephemeral,
     Single,
     /// `praline` without options: three nodes that do not sync their files.
@@ -55,10 +62,11 @@ pub(crate) enum Kind {
 }
 
 impl Kind {
-    pub(crate) const ALL: [Self; 8] = [
+    pub(crate) const ALL: [Self; 9] = [
         Self::Plain,
         Self::Anvil,
         Self::Hardhat,
+        Self::Ganache,
         Self::Ephemeral,
         Self::Single,
         Self::Default,
@@ -67,9 +75,10 @@ impl Kind {
     ];
 
     /// The targets that are compared by default.
-    pub(crate) const USUAL: [Self; 7] = [
+    pub(crate) const DEFAULT_TARGETS: [Self; 8] = [
         Self::Anvil,
         Self::Hardhat,
+        Self::Ganache,
         Self::Ephemeral,
         Self::Single,
         Self::Default,
@@ -83,6 +92,7 @@ impl Kind {
             Self::Plain => "plain",
             Self::Anvil => "anvil",
             Self::Hardhat => "hardhat",
+            Self::Ganache => "ganache",
             Self::Ephemeral => "ephemeral",
             Self::Single => "single",
             Self::Default => "default",
@@ -97,6 +107,7 @@ impl Kind {
             Self::Plain => "anvil, default",
             Self::Anvil => "anvil, best",
             Self::Hardhat => "Hardhat's node",
+            Self::Ganache => "ganache",
             Self::Ephemeral => "1 node, in memory",
             Self::Single => "1 node",
             Self::Default => "default command",
@@ -105,9 +116,12 @@ impl Kind {
         }
     }
 
-    /// Returns whether the target is anvil or Hardhat's node.
+    /// Returns whether the target is another program than Praline.
     pub(crate) fn is_peer(self) -> bool {
-        matches!(self, Self::Plain | Self::Anvil | Self::Hardhat)
+        matches!(
+            self,
+            Self::Plain | Self::Anvil | Self::Hardhat | Self::Ganache
+        )
     }
 
     /// Returns the method that mines many blocks. Hardhat's builds only the first and the last of them.
@@ -117,6 +131,16 @@ impl Kind {
         } else {
             "anvil_mine"
         }
+    }
+
+    /// Returns the cheat that sets a field of an account, such as `Balance`.
+    pub(crate) fn setter(self, field: &str) -> String {
+        let prefix = if self == Self::Ganache {
+            "evm_setAccount"
+        } else {
+            "hardhat_set"
+        };
+        format!("{prefix}{field}")
     }
 
     /// Returns whether the target writes each change to a disk.
@@ -287,6 +311,21 @@ fn commands(kind: Kind, programs: &Programs, dir: &Path, port: u16) -> Vec<Comma
                 .arg("node_modules/hardhat/internal/cli/bootstrap.js")
                 .args(["--config", "bench.config.js"])
                 .args(["node", "--hostname", "127.0.0.1", "--port", &port_text]);
+            vec![command]
+        }
+        Kind::Ganache => {
+            let mut command = Command::new("node");
+            command
+                .env("TMPDIR", dir)
+                .args([
+                    GANACHE,
+                    "--quiet",
+                    "--host",
+                    "127.0.0.1",
+                    "--port",
+                    &port_text,
+                ])
+                .args(["--chain.chainId", "31337", "--gasLimit", &gas_limit]);
             vec![command]
         }
         Kind::Ephemeral => praline("1", &["--ephemeral"]),

@@ -88,7 +88,7 @@ pub(crate) async fn measure_restart(
 
 /// Measures block time and memory at each size, and returns the name of the last one.
 pub(crate) async fn measure(server: &Server, effort: Effort, report: &mut Report) -> String {
-    let mut sender = Sender::funded(0, &mut server.connect(0).await).await;
+    let mut sender = Sender::funded(server.kind, 0, &mut server.connect(0).await).await;
     let mut entries = 0;
     for size in effort.sizes {
         fill(server, entries..*size).await;

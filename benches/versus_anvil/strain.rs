@@ -105,7 +105,7 @@ async fn metrics(node: SocketAddr) -> String {
 /// Measures a client that waits for each receipt, while the log's disk takes [`SYNC_MS`] for each write.
 async fn on_slow_disk(server: &Server, report: &mut Report) {
     let mut connection = server.connect(0).await;
-    let mut sender = Sender::funded(0, &mut connection).await;
+    let mut sender = Sender::funded(server.kind, 0, &mut connection).await;
     let Some(brakes) = slow_down(server).await else {
         eprintln!("    no slow disk: strace is missing, or may not attach to processes");
         return;

@@ -1,6 +1,9 @@
 //! Creates accounts and signed transfers.
 
-use crate::{http::Connection, server::Server};
+use crate::{
+    http::Connection,
+    server::{Kind, Server},
+};
 use alloy::{
     consensus::{SignableTransaction as _, TxEip1559, TxEnvelope},
     eips::eip2718::Encodable2718 as _,
@@ -20,13 +23,13 @@ pub(crate) struct Sender {
 }
 
 impl Sender {
-    /// Creates the account with this number, and funds it by a cheat that all targets have.
-    pub(crate) async fn funded(number: usize, connection: &mut Connection) -> Self {
+    /// Creates the account with this number, and funds it.
+    pub(crate) async fn funded(kind: Kind, number: usize, connection: &mut Connection) -> Self {
         let key =
             PrivateKeySigner::from_bytes(&keccak256(format!("praline bench {number}"))).unwrap();
         let balance = U256::from(10).pow(U256::from(22));
         connection
-            .call("hardhat_setBalance", json!([key.address(), balance]))
+            .call(&kind.setter("Balance"), json!([key.address(), balance]))
             .await
             .unwrap();
         Self { key, nonce: 0 }
@@ -69,7 +72,7 @@ pub(crate) async fn senders(server: &Server, count: usize) -> Vec<Sender> {
     let mut connection = server.connect(0).await;
     let mut senders = Vec::with_capacity(count);
     for number in 0..count {
-        senders.push(Sender::funded(number, &mut connection).await);
+        senders.push(Sender::funded(server.kind, number, &mut connection).await);
     }
     senders
 }

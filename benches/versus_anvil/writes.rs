@@ -88,7 +88,7 @@ pub(crate) async fn full_block(server: &Server, report: &mut Report) {
     let mut connection = server.connect(0).await;
     let (mut mine, mut read, mut from) = (Vec::new(), Vec::new(), Vec::new());
     for number in 0..BLOCK_TRANSACTIONS {
-        from.push(Sender::funded(1000 + number, &mut connection).await);
+        from.push(Sender::funded(server.kind, 1000 + number, &mut connection).await);
     }
     let automine = |on: bool| ("evm_setAutomine", json!([on]));
     for _ in 0..5 {
