@@ -12,7 +12,10 @@ use alloy::{eips::BlockId, primitives::B256};
 use praline_chain::{
     block::BlockRecord,
     command::Write,
-    evm::trace::{self, TracedCall, failed_run},
+    evm::{
+        bundle::Failures,
+        trace::{self, TracedCall, failed_run},
+    },
     view::View,
 };
 use praline_solidity::{Cause, StackTrace, explain};
@@ -63,12 +66,33 @@ pub(crate) async fn report_call(
     else {
         return error;
     };
+    match report_failure(call, traced, id, &data).await {
+        Some((trace, logged)) => error.explained(shown_cause(call, trace), logged),
+        None => error,
+    }
+}
+
+/// Reports the failed calls of a sequence, whose request as a whole succeeds.
+pub(crate) async fn report_sequence(call: &Call, failures: Failures, id: BlockId) {
+    for (traced, data) in failures.calls {
+        let reported = report_failure(call, Arc::new(traced), id, &data).await;
+        if let (Some(narrator), Some((_, Some(text)))) = (&call.printer().narrator, reported) {
+            narrator.explained(call.method, "[…]", "a call has failed", &text);
+        }
+    }
+}
+
+/// Returns the stack trace of a call that has returned `data`, with the text that is still to be logged.
+async fn report_failure(
+    call: &Call,
+    traced: Arc<TracedCall>,
+    id: BlockId,
+    data: &[u8],
+) -> Option<(StackTrace, Option<String>)> {
     meter::count_call(call, &traced, id, true).await;
     // The chain may have changed between the two runs.
-    let trace = of_call(call, Arc::clone(&traced), id).await.ok().flatten();
-    let Some(trace) = trace.filter(|trace| trace.data == data) else {
-        return error;
-    };
+    let trace = of_call(call, Arc::clone(&traced), id).await.ok()?;
+    let trace = trace.filter(|trace| trace.data[..] == *data)?;
     let request = &traced.request;
     let failed = FailedCall {
         method: call.method,
@@ -79,7 +103,7 @@ pub(crate) async fn report_call(
     };
     call.printer().failed_calls.add(&failed, &trace);
     let logged = explanation(call, traced, &trace).await;
-    error.explained(shown_cause(call, trace), logged)
+    Some((trace, logged))
 }
 
 /// Returns the cause for the caller's error. Without the right to names, it is what the data alone says.

@@ -76,6 +76,22 @@ test('a failed call, estimate and transaction print their stack traces, and keep
   assert.equal(await node.call('debug_stackTrace', { to: `0x${'12'.repeat(20)}` }), null);
 });
 
+test('a call that fails in a sequence has a stack trace, on the state that the sequence has reached', async (t) => {
+  const artifacts = `${here}artifacts/plain`;
+  const node = await startNode(t, ['--nodes', '1', '--artifacts', artifacts]);
+  const call = (await failingCalls(node, artifacts))['inner call'];
+  const signed = await node.call('eth_signTransaction', { ...call, gas: '0x30000' });
+  await node.call('eth_callBundle', { txs: [signed.raw ?? signed], blockNumber: '0x99', stateBlockNumber: 'latest' });
+  // From here on, only the sequences have the router's code.
+  const stateOverrides = { [call.to]: { code: await node.call('eth_getCode', call.to, 'latest') } };
+  await node.call('anvil_setCode', call.to, '0x');
+  await node.call('eth_simulateV1', { blockStateCalls: [{ stateOverrides }, { calls: [call] }] });
+  await node.call('eth_callMany', [{ transactions: [{ to: call.from }, call] }], null, stateOverrides);
+  const listed = (await node.call('cluster_failedCalls')).map(({ method, text }) => [method, text]);
+  assert.deepEqual(listed, ['eth_callMany', 'eth_simulateV1', 'eth_callBundle'].map((method) => [method, INNER_CALL]));
+  await node.program.until(/at Router\.swap/g, 3);
+});
+
 test('like Hardhat, it finds the artifacts of a project that is compiled after the start', async (t) => {
   const cwd = temporary(t);
   writeFileSync(join(cwd, 'hardhat.config.js'), '');

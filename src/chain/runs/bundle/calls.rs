@@ -1,6 +1,7 @@
 //! Implements `eth_callMany` (Erigon's method, in reth's form): runs calls one after the other, each on the changes of
 //! those before it.
 
+use super::Failures;
 use crate::{
     call::{CallContext, CallError, executor::CallExecutor, reason::revert_bytes, request},
     database::StateDatabase,
@@ -37,6 +38,25 @@ pub fn call_many(
     after: Option<(&TracedBlock<'_>, usize)>,
     limits: TraceLimits<'_>,
 ) -> Result<Vec<Vec<Result<Bytes, CallError>>>, TraceError> {
+    call_many_noting(
+        context,
+        bundles,
+        state,
+        after,
+        limits,
+        &mut Failures::default(),
+    )
+}
+
+/// Does what [`call_many`] does, and collects the failed calls.
+pub fn call_many_noting(
+    context: &CallContext<'_>,
+    bundles: &[CallBundle],
+    state: Option<&StateOverride>,
+    after: Option<(&TracedBlock<'_>, usize)>,
+    limits: TraceLimits<'_>,
+    failures: &mut Failures,
+) -> Result<Vec<Vec<Result<Bytes, CallError>>>, TraceError> {
     let mut database = match after {
         Some((block, count)) => replay_to(block, count, limits)?,
         None => StateDatabase::new(context.state, context.block_hash, context.cancel),
@@ -59,7 +79,7 @@ pub fn call_many(
             if let Some(state) = state {
                 executor.keep_precompiles(state)?;
             }
-            let result = run_call(&mut executor, call, &context, limits);
+            let result = run_call(&mut executor, call, &context, limits, failures);
             database = executor.into_database();
             let (result, changes) = match result {
                 Ok((output, changes)) => (Ok(output), Some(changes)),
@@ -111,6 +131,7 @@ fn run_call(
     call: &TransactionRequest,
     context: &CallContext<'_>,
     limits: TraceLimits<'_>,
+    failures: &mut Failures,
 ) -> Result<(Bytes, Changes), Failed> {
     let gas = context.gas_limit(call);
     let outcome = executor.inspect_changes(gas, NoOpInspector {});
@@ -121,6 +142,9 @@ fn run_call(
         CallError::State(error) => Failed::All(TraceError::State(error)),
         error => Failed::Call(Box::new(error), None),
     })?;
+    executor.transaction.gas_limit = gas;
+    let (block, transaction, _) = executor.parts();
+    failures.note(block, transaction, &outcome);
     match outcome.result {
         ExecutionResult::Success { output, .. } => Ok((output.into_data(), outcome.state)),
         failed => {

@@ -1,6 +1,7 @@
 //! Implements `eth_callBundle` (Flashbots): simulates signed transactions in one block, and computes what the block's
 //! author earns.
 
+use super::Failures;
 use crate::{
     call::{
         CallContext, CallError,
@@ -67,6 +68,16 @@ pub fn call_bundle(
     transactions: &[SignedTransaction],
     limits: TraceLimits<'_>,
 ) -> Result<BundleResult, TraceError> {
+    call_bundle_noting(context, transactions, limits, &mut Failures::default())
+}
+
+/// Does what [`call_bundle`] does, and collects the failed transactions.
+pub fn call_bundle_noting(
+    context: &CallContext<'_>,
+    transactions: &[SignedTransaction],
+    limits: TraceLimits<'_>,
+    failures: &mut Failures,
+) -> Result<BundleResult, TraceError> {
     let mut environment = block_environment(context.spec, context.chain_id, context.header);
     let memory = &mut environment.cfg_env.memory_limit;
     *memory = (context.cancel.limits().call_memory_bytes.value as u64).min(*memory);
@@ -99,6 +110,7 @@ pub fn call_bundle(
         if limits.stopwatch.is_over() {
             return Err(TraceError::Timeout);
         }
+        failures.note(evm.block(), &run, &outcome);
         evm.db_mut().commit(outcome.state);
         limits.check_state(evm.db_mut())?;
         let now = balance(evm.db_mut())?;

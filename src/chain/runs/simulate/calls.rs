@@ -164,6 +164,7 @@ impl Simulation<'_> {
         impersonate_authorities(&mut transaction, signed, self.context.signatures);
         match evm.inspect_tx(l2.priced(transaction, block.environment.block_env.basefee)) {
             Ok(outcome) => {
+                self.failures.note(&evm.ctx.block, &evm.ctx.tx, &outcome);
                 evm.ctx.journaled_state.database.commit(outcome.state);
                 evm.ctx.journaled_state.database.end_step();
                 Ok((outcome.result, evm.inspector))

@@ -18,7 +18,10 @@ mod recorder;
 mod tests;
 mod transaction;
 
-use super::trace::{TraceError, TraceLimits};
+use super::{
+    bundle::Failures,
+    trace::{TraceError, TraceLimits},
+};
 use alloy::{
     consensus::Header,
     eips::eip4895::Withdrawals,
@@ -239,6 +242,16 @@ pub fn simulate(
     context: SimulateContext<'_>,
     request: &SimulateRequest,
 ) -> Result<Vec<SimulatedBlock>, SimulateError> {
+    simulate_noting(&context, request, &mut Failures::default())
+}
+
+/// Does what [`simulate`] does, and collects the failed calls.
+#[doc(hidden)]
+pub fn simulate_noting(
+    context: &SimulateContext<'_>,
+    request: &SimulateRequest,
+    failures: &mut Failures,
+) -> Result<Vec<SimulatedBlock>, SimulateError> {
     let planned = plan::plan(
         context.base,
         &request.blocks,
@@ -246,13 +259,15 @@ pub fn simulate(
     )?;
     let mut gas_cap = context.first_gas_cap.min(context.gas_cap);
     loop {
+        failures.calls.clear();
         let mut simulation = Simulation {
             overlay: StateOverlay::new(context.state.clone()),
             access_list: None,
             gas_cap,
             gas_left: gas_cap,
             is_short_of_gas: false,
-            context: &context,
+            context,
+            failures: &mut *failures,
             request,
             blocks: Vec::with_capacity(planned.len()),
             response_bytes: 0,
@@ -274,6 +289,7 @@ pub fn simulate(
 struct Simulation<'a> {
     context: &'a SimulateContext<'a>,
     request: &'a SimulateRequest,
+    failures: &'a mut Failures,
     /// The state after the calls so far.
     overlay: StateOverlay,
     /// The access list of the running block, from Amsterdam on.

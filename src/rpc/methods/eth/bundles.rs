@@ -6,6 +6,7 @@ use crate::{
     context::{
         call::{Call, RpcResult},
         execution::{at, with_context},
+        failures::report_sequence,
         traces::{run_traced, with_block},
     },
     methods::{
@@ -22,7 +23,7 @@ use alloy::{
     consensus::Transaction as _, eips::BlockId, primitives::U256, rpc::types::state::StateOverride,
 };
 use praline_chain::{
-    evm::bundle::{BundleResult, call_bundle, call_many},
+    evm::bundle::{BundleResult, Failures, call_bundle_noting, call_many_noting},
     transaction::SignedTransaction,
 };
 
@@ -50,19 +51,35 @@ async fn many(
         .limits
         .bundle_calls(call.group())
         .check(count.max(bundles.len()), "calls")?;
-    run_traced(&call, None, move |view, limits, server| {
+    let (block, is_reported) = (place.block, call.node.contracts.may_know());
+    let (result, failures) = run_traced(&call, None, move |view, limits, server| {
         at(view, place.block, server.call_gas, |context| {
+            let mut failures = Failures::new(is_reported);
             let results = match place.transactions {
-                None => call_many(context, &bundles, state.as_ref(), None, limits)?,
+                None => call_many_noting(
+                    context,
+                    &bundles,
+                    state.as_ref(),
+                    None,
+                    limits,
+                    &mut failures,
+                )?,
                 Some(count) => {
                     let record = view.block_and_state(place.block)?.block;
                     with_block(view, &record, |block| {
                         let after = Some((block, count));
-                        Ok(call_many(context, &bundles, state.as_ref(), after, limits)?)
+                        Ok(call_many_noting(
+                            context,
+                            &bundles,
+                            state.as_ref(),
+                            after,
+                            limits,
+                            &mut failures,
+                        )?)
                     })?
                 }
             };
-            Ok(Json::build(|out| {
+            let result = Json::build(|out| {
                 List::write(out, |list| {
                     for bundle in &results {
                         List::write(list.next(), |list| {
@@ -75,10 +92,13 @@ async fn many(
                         });
                     }
                 });
-            }))
+            });
+            Ok((result, failures))
         })
     })
-    .await
+    .await?;
+    report_sequence(&call, failures, block).await;
+    Ok(result)
 }
 
 /// Runs signed transactions in a hypothetical block.
@@ -93,12 +113,16 @@ async fn bundle(call: Call, asked: BundleCall) -> RpcResult {
         .limits
         .bundle_calls(call.group())
         .check(asked.transactions.len(), "calls")?;
-    run_traced(&call, None, move |view, limits, server| {
+    let (block, is_reported) = (
+        BlockId::Number(asked.state_block),
+        call.node.contracts.may_know(),
+    );
+    let (result, failures) = run_traced(&call, None, move |view, limits, server| {
         let transactions = asked.transactions.iter();
         let transactions: Vec<_> = transactions
             .map(|raw| SignedTransaction::decode_network(raw).map_err(RpcError::from))
             .collect::<Result<_, _>>()?;
-        let at = view.block_and_state(BlockId::Number(asked.state_block))?;
+        let at = view.block_and_state(block)?;
         let mut header = at.block.header.clone();
         let state_block_number = header.number;
         header.number = asked.block_number;
@@ -124,12 +148,15 @@ async fn bundle(call: Call, asked: BundleCall) -> RpcResult {
             at.state.as_ref(),
             server.call_gas,
             |context| {
-                let bundled = call_bundle(context, &transactions, limits)?;
-                Ok(bundle_json(&bundled, state_block_number))
+                let mut failures = Failures::new(is_reported);
+                let bundled = call_bundle_noting(context, &transactions, limits, &mut failures)?;
+                Ok((bundle_json(&bundled, state_block_number), failures))
             },
         )
     })
-    .await
+    .await?;
+    report_sequence(&call, failures, block).await;
+    Ok(result)
 }
 
 /// Refuses more blobs than a block may have (EIP-4844).

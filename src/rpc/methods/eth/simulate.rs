@@ -4,6 +4,7 @@ use crate::{
     context::{
         call::{Call, RpcResult},
         execution::block_hash_in,
+        failures::report_sequence,
         traces::run_traced,
     },
     methods::table::{Method, methods},
@@ -14,8 +15,9 @@ use crate::{
     },
 };
 use alloy::eips::BlockId;
-use praline_chain::evm::simulate::{
-    CallFailure, CallOutcome, SimulateContext, SimulatedBlock, simulate,
+use praline_chain::evm::{
+    bundle::Failures,
+    simulate::{CallFailure, CallOutcome, SimulateContext, SimulatedBlock, simulate_noting},
 };
 
 pub(super) const METHODS: &[Method] = methods![
@@ -24,8 +26,9 @@ pub(super) const METHODS: &[Method] = methods![
 
 async fn simulate_v1(call: Call, asked: Simulation, block: Option<BlockId>) -> RpcResult {
     let call_gas = call.node.limits.call_gas.of(call.group());
-    run_traced(&call, None, move |view, limits, _| {
-        let (base, state) = view.block_and_base(block.unwrap_or_default())?;
+    let (block, is_reported) = (block.unwrap_or_default(), call.node.contracts.may_know());
+    let (result, failures) = run_traced(&call, None, move |view, limits, _| {
+        let (base, state) = view.block_and_base(block)?;
         let chain = view.chain();
         let overridden = asked
             .request
@@ -46,10 +49,13 @@ async fn simulate_v1(call: Call, asked: Simulation, block: Option<BlockId>) -> R
             cancel: view.cancel_flag(),
             limits,
         };
-        let blocks = simulate(context, &asked.request)?;
-        Ok(blocks_json(&blocks, asked.full_transactions))
+        let mut failures = Failures::new(is_reported);
+        let blocks = simulate_noting(&context, &asked.request, &mut failures)?;
+        Ok((blocks_json(&blocks, asked.full_transactions), failures))
     })
-    .await
+    .await?;
+    report_sequence(&call, failures, block).await;
+    Ok(result)
 }
 
 fn blocks_json(blocks: &[SimulatedBlock], full_transactions: bool) -> Json {
