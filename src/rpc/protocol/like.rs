@@ -210,6 +210,7 @@ const ANVIL: Persona = Persona {
     habits: {
         let mut habits = Habits::NONE;
         habits.logged.time_goes_back = true;
+        habits.dumps_cleared_slots = true;
         habits.logged.keeps_first_base_fee = true;
         habits.logged.reverts_gas_limit = true;
         habits.keeps_named_time = true;

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { foundry, praline, root } from '../../clients/lib/serve.mjs';
 import { ALLOWED } from './allowed.mjs';
-import { likeness, methodsOf, withPair } from './nodes.mjs';
+import { likeness, methodsOf, requesterOf, withPair } from './nodes.mjs';
 import { SAMPLES, responsesOf } from './samples.mjs';
 
 const LISTED = [...readFileSync(join(root, 'docs/rpc.md'), 'utf8').matchAll(/^\| `([a-z0-9]+_\w+)` \|/gm)].map(([, method]) => method);
@@ -68,4 +68,14 @@ test('each answer differs from that of anvil only for a listed reason', async (t
   const unexplained = [...found].filter((line) => !patterns.some((pattern) => pattern.test(line)));
   assert.ok(unexplained.length === 0, `\n${unexplained.join('\n')}`);
   assert.deepEqual(patterns.filter((pattern) => ![...found].some((line) => pattern.test(line))), [], 'each allowed difference exists');
+});
+
+test("newer methods answer for unknown items as the source of Foundry's main branch does", async (t) => {
+  const node = await likeness('anvil', []);
+  t.after(node.stop);
+  const [request, hash] = [requesterOf(node), `0x${'11'.repeat(32)}`];
+  assert.equal(await request({ method: 'trace_get', params: [hash, ['0x0']] }), null);
+  assert.equal(await request({ method: 'trace_transactionOpcodeGas', params: [hash] }), null);
+  assert.deepEqual(await request({ method: 'debug_getRawTransactions', params: ['0x99'] }), []);
+  for (const method of ['debug_getRawBlock', 'trace_blockOpcodeGas']) await assert.rejects(request({ method, params: ['0x99'] }), { message: 'Resource not found' });
 });

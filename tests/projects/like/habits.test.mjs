@@ -159,6 +159,21 @@ const OF_SERVERS = {
   anvil: {
     'the clock goes back': async ({ rpc, mined }) => (await mined(), await rpc('evm_setTime', NOON_IN_2018), [dayOf(await mined()), dayOf(await mined())]),
     'a sender with code': sendsWithCode('anvil_setCode'),
+    'the texts of panics and custom errors': ({ rpc }) =>
+      inOrder(['4e487b71600052600160', '4e487b71600052603260', '12345678600052604160', 'f2345678600052604160', '1234567860005260ff60'], (code) => refusal(rpc('eth_call', { data: `0x63${code}20526024601cfd` }))),
+    'the refusals of a simulation': ({ rpc }) =>
+      inOrder([{ gas: '0x64' }, { value: '0x1' }], (fields) => refusal(rpc('eth_simulateV1', { blockStateCalls: [{ calls: [{ from: OTHER, to: OTHER, ...fields }] }] }))),
+    'a dump clears the slots that its chain has cleared since the last reset': async ({ rpc }) => {
+      const store = (slot, digit) => rpc('anvil_setStorageAt', OTHER, slot, `0x${digit.repeat(64)}`);
+      await store('0x2', '1');
+      await rpc('anvil_reset');
+      await rpc('anvil_setCode', OTHER, '0x00');
+      await inOrder(['1', '0'], (digit) => store('0x1', digit));
+      const dump = await rpc('anvil_dumpState');
+      await inOrder(['0x1', '0x2'], (slot) => store(slot, '7'));
+      await rpc('anvil_loadState', dump);
+      return inOrder(['0x1', '0x2'], (slot) => rpc('eth_getStorageAt', OTHER, slot, 'latest'));
+    },
     'a creation without data': ({ send }) => succeeds(send({ to: undefined })),
     'a signed transaction is its bytes': signsBytes,
   },

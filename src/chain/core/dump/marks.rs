@@ -93,6 +93,17 @@ impl<'a> Listing<'a> {
         }
     }
 
+    /// Also lists those of the changed slots that are now zero.
+    pub(super) fn add_cleared(&mut self, changed: BTreeMap<(Address, U256), U256>) {
+        for ((address, slot), before) in changed {
+            if crate::state::StateRead::storage(self.state, address, slot)
+                .is_ok_and(|value| value.is_zero())
+            {
+                self.zeroed.entry(address).or_default().insert(slot, before);
+            }
+        }
+    }
+
     /// Returns the slots of an account, sorted, with those that a fork has set to zero.
     pub(super) fn storage(&self, address: Address) -> Vec<(U256, U256)> {
         let zeroed = self.zeroed.get(&address).into_iter().flatten();

@@ -103,7 +103,11 @@ fn write_all(
     out: &mut Out<'_>,
 ) -> Result<(), DumpError> {
     let (head, origin) = (chain.head(), Origin::of(chain));
-    let listing = Listing::new(chain.state(), &origin);
+    let mut listing = Listing::new(chain.state(), &origin);
+    if chain.spec().local().habits.dumps_cleared_slots && chain.fork().is_none() {
+        let (oldest, newest) = (archive.horizon().version, chain.version());
+        listing.add_cleared(archive.changed_between(newest, oldest, newest)?.storage);
+    }
     out.write_all(b"{\"block\":")?;
     serde_json::to_writer(&mut *out, &environment(chain))?;
     out.write_all(b",\"accounts\":{")?;

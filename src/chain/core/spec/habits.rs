@@ -26,6 +26,8 @@ pub struct Habits {
     /// Whether a transaction may be signed for any chain. Followers need this habit too, so only a chain whose members
     /// share one config may have it.
     pub accepts_any_chain_id: bool,
+    /// Whether a dump lists the slots that were cleared, so that merging it into another chain clears them too.
+    pub dumps_cleared_slots: bool,
     /// How calls treat the base fee.
     pub call_base_fee: CallBaseFee,
 }
@@ -82,6 +84,7 @@ impl Habits {
         creates_without_data: false,
         pools_underpriced: false,
         accepts_any_chain_id: false,
+        dumps_cleared_slots: false,
         call_base_fee: CallBaseFee::Checked,
     };
 }

@@ -69,6 +69,10 @@ pub(super) fn describe_revert(output: &[u8]) -> String {
     match revert_reason(output) {
         Some(reason) if output.starts_with(&Panic::SELECTOR) => {
             let code = output.last().copied().unwrap_or_default();
+            let kind = Panic::abi_decode(output)
+                .ok()
+                .and_then(|panic| panic.kind());
+            let reason = kind.map_or(reason.as_str(), |kind| kind.as_str());
             format!("panic: {reason} ({code:#04x})")
         }
         Some(reason) => reason,

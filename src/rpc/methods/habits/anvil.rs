@@ -18,6 +18,9 @@ pub(super) static HABITS: &[Habit] = habits![
     "ots_getTransactionError" | "debug_codeByHash" => |exchange| unless_unknown(exchange, "\"0x\"");
     "tenderly_setBalance" | "tenderly_addBalance" => without_result;
     "trace_block" | "trace_transaction" | "trace_replayBlockTransactions" | "ots_traceTransaction" => |exchange| unless_unknown(exchange, "[]");
+    // These methods are newer than 1.7.1, and follow Foundry's main branch.
+    "debug_getRawTransactions" => |exchange| unless_unknown(exchange, "[]");
+    "trace_get" | "trace_transactionOpcodeGas" => |exchange| unless_unknown(exchange, "null");
 ];
 
 pub(super) const CONSTANTS: &[(&[&str], &str)] = &[(&["eth_protocolVersion"], "1")];

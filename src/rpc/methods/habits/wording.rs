@@ -35,14 +35,18 @@ const NO_ACCESS_LISTS: &str = "Access list received but is not supported by the 
 
 const UNKNOWN_BLOCK: &str = "block {} not found";
 const OUT_OF_RANGE: &str = "BlockOutOfRangeError: block height is {head} but requested was {block}";
+const NO_FUNDS: &str = "Insufficient funds for gas * price + value";
 const NOT_FOUND: i32 = -32001;
+const REJECTED: i32 = -32003;
 
 #[rustfmt::skip]
 const OF_ANVIL: &[Wording] = &[
-    (&["debug_traceBlockByNumber", "debug_traceBlockByHash", "debug_getRawHeader", "debug_getRawBlock"], UNKNOWN_BLOCK, NOT_FOUND, "Resource not found"),
-    (&["ots_getBlockDetails", "ots_getBlockDetailsByHash"], "header not found", NOT_FOUND, "Resource not found"),
+    (&["debug_traceBlockByNumber", "debug_traceBlockByHash", "debug_accountInfoAt", "trace_blockOpcodeGas"], UNKNOWN_BLOCK, NOT_FOUND, "Resource not found"),
+    (&["ots_getBlockDetails", "ots_getBlockDetailsByHash", "debug_getRawHeader", "debug_getRawBlock"], "header not found", NOT_FOUND, "Resource not found"),
     (&["ots_getInternalOperations"], "transaction not found", INTERNAL, "Required data unavailable"),
     (&["debug_traceCall"], UNKNOWN_BLOCK, PARAMS, OUT_OF_RANGE),
+    (&["eth_simulateV1"], "err: intrinsic gas too low", INPUT, "intrinsic gas too high -- CallGasCostMoreThanGasLimit"),
+    (&["eth_simulateV1"], "err: insufficient funds", REJECTED, NO_FUNDS),
     (&[], "header not found", PARAMS, OUT_OF_RANGE),
 ];
 
@@ -96,9 +100,9 @@ pub(super) fn of(profile: ErrorProfile) -> &'static [Wording] {
     }
 }
 
-/// Returns whether a method of traces has not found its block.
+/// Returns whether a method has not found its block.
 pub(super) fn is_unknown_block(error: &RpcError) -> bool {
-    captures(UNKNOWN_BLOCK, error.message()).is_some()
+    error.message() == "header not found" || captures(UNKNOWN_BLOCK, error.message()).is_some()
 }
 
 /// Applies the first wording that fits an error.

@@ -15,7 +15,19 @@ impl RpcError {
                     output: data.clone(),
                     ..Failure::default()
                 };
-                let (code, reason) = (self.code(), failure.anvil_message());
+                let (code, mut reason) = (self.code(), failure.anvil_message());
+                // anvil repeats a custom error's arguments as they are if they happen to be UTF-8, and all of it if it is ASCII.
+                if let Some((selector, arguments)) = data.split_first_chunk::<4>()
+                    && let Ok(text) = std::str::from_utf8(arguments)
+                    && let start = format!("custom error 0x{}: ", alloy::hex::encode(selector))
+                    && reason.starts_with(&start)
+                {
+                    reason = if data.is_ascii() {
+                        String::from_utf8_lossy(data).into_owned()
+                    } else {
+                        start + text
+                    };
+                }
                 return self.reworded(code, format!("execution reverted: {reason}"));
             }
             Some(Cause::Rejected(rejection)) => match rejection {
