@@ -13,6 +13,11 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 /// Half of the time after which mimalloc gives up a free page.
 const INTERVAL: Duration = Duration::from_millis(500);
 
+/// Makes the allocator map further memory piece by piece instead of in large arenas, whose unused parts a `ulimit` would count.
+pub fn map_sparingly() {
+    mimalloc::option_set(mimalloc::sys::mi_option_arena_reserve, 0);
+}
+
 /// Lets an idle process shrink. By itself, mimalloc returns free pages only while it is busy.
 pub fn release_regularly() {
     // A free page is kept for one second instead of four.

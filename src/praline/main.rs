@@ -4,5 +4,16 @@ use std::process::ExitCode;
 
 fn main() -> ExitCode {
     praline_allocator::release_regularly();
+    #[cfg(target_os = "linux")]
+    if [rlimit::Resource::DATA, rlimit::Resource::AS]
+        .iter()
+        .any(|resource| {
+            resource
+                .get_soft()
+                .is_ok_and(|limit| limit != rlimit::INFINITY)
+        })
+    {
+        praline_allocator::map_sparingly();
+    }
     praline::cli::main()
 }

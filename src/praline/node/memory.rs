@@ -13,26 +13,32 @@ use std::{
 
 /// The memory that a system is taken to have if it does not tell.
 const ASSUMED_BYTES: u64 = 8 << 30;
-/// The memory divided by this is for named chains. The rest is for the main chain, the log and the requests.
-const CHAINS_SHARE: u64 = 4;
+/// Named chains get this part of the memory outside the reserve, so that a full budget leaves room for the main chain.
+const CHAINS_SHARE: u64 = 3;
 /// The memory divided by this is for branches, and as much for the snapshots of a chain.
 const BRANCHES_SHARE: u64 = 8;
 /// The memory of a snapshot after which little has changed.
 const SNAPSHOT_BYTES: u64 = 8 << 10;
+/// The room that must stay free below a `ulimit`, for the work that each thread has begun. Beyond some threads, the
+/// others only wait.
+const UNMAPPED_BYTES_PER_THREAD: u64 = 5 << 20;
+const WORKING_THREADS_MAX: u64 = 22;
 /// The time for which a measurement is used. Each write asks for one.
 const SAMPLE_AGE: Duration = Duration::from_millis(20);
 /// The shortest time between two warnings in the log.
 const WARNING_PAUSE: Duration = Duration::from_mins(1);
 
 static LIMIT: LazyLock<u64> = LazyLock::new(|| {
-    of_system(&|path| fs::read_to_string(path).ok())
-        .unwrap_or(ASSUMED_BYTES)
-        .min(of_process())
+    let of_system = of_system(&|path| fs::read_to_string(path).ok());
+    of_process()
+        .into_iter()
+        .fold(of_system.unwrap_or(ASSUMED_BYTES), u64::min)
 });
 
 /// Lowers the budgets that a config leaves at their defaults, for a process with this many members.
 pub(super) fn scale_defaults(config: &mut Config, members: usize) {
-    (config.chains.memory_bytes_max).get_or_insert(*LIMIT / CHAINS_SHARE / members.max(1) as u64);
+    (config.chains.memory_bytes_max)
+        .get_or_insert(MemoryUse::new(0, *LIMIT).usable() / CHAINS_SHARE / members.max(1) as u64);
     let (share, defaults) = (*LIMIT / BRANCHES_SHARE, praline_rpc::Limits::default());
     if !config.is_written("server", "branch_bytes_max")
         && config.server.branch_bytes_max == defaults.branch_bytes as u64
@@ -50,7 +56,7 @@ pub(super) fn scale_defaults(config: &mut Config, members: usize) {
 
 #[derive(Debug)]
 struct Sample {
-    memory: Option<MemoryUse>,
+    memory: MemoryUse,
     taken: Instant,
     warned: Option<Instant>,
 }
@@ -63,16 +69,20 @@ pub(super) fn in_use() -> Option<MemoryUse> {
         .as_ref()
         .filter(|sample| sample.taken.elapsed() < SAMPLE_AGE)
     {
-        return sample.memory;
+        return Some(sample.memory);
+    }
+    if !cfg!(target_os = "linux") {
+        return None;
     }
     // The system can drop the pages of files, so only the others count.
     let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let memory = bytes_after("RssAnon:", &status).map(|used| MemoryUse::new(used, *LIMIT));
+    let resident = bytes_after("RssAnon:", &status)?;
+    let memory = MemoryUse::new(counted_bytes(&status, resident), *LIMIT);
     let mut warned = last
         .as_ref()
         .and_then(|sample| sample.warned)
         .filter(|warned| warned.elapsed() < WARNING_PAUSE);
-    if let (None, Some(warning)) = (warned, memory.and_then(|memory| memory.warning())) {
+    if let (None, Some(warning)) = (warned, memory.warning()) {
         tracing::warn!("{warning}");
         warned = Some(Instant::now());
     }
@@ -81,31 +91,49 @@ pub(super) fn in_use() -> Option<MemoryUse> {
         taken: Instant::now(),
         warned,
     });
-    memory
+    Some(memory)
+}
+
+/// Returns the bytes that count as used. A `ulimit` also covers stacks and partly used pages, which are mapped but not
+/// resident, so the room below it may run out first.
+fn counted_bytes(status: &str, resident: u64) -> u64 {
+    let threads = number_after("Threads:", status).unwrap_or(u64::MAX);
+    let margin = threads.min(WORKING_THREADS_MAX) * UNMAPPED_BYTES_PER_THREAD;
+    let limits = ["VmData:", "VmSize:"].into_iter().zip(of_process());
+    let rooms = limits.filter_map(|(label, limit)| {
+        Some(limit.saturating_sub(bytes_after(label, status)? + margin))
+    });
+    let usable = MemoryUse::new(resident, *LIMIT).usable();
+    // The allocator's first arena is mapped as a whole, which must not keep an empty node from writing.
+    usable
+        .saturating_sub(rooms.min().unwrap_or(usable))
+        .clamp(resident, resident + usable / 2)
 }
 
 /// Reads a line such as `MemTotal: 2048 kB`.
 fn bytes_after(label: &str, text: &str) -> Option<u64> {
-    let kib: u64 = text
-        .split_once(label)?
+    Some(number_after(label, text)?.saturating_mul(1024))
+}
+
+fn number_after(label: &str, text: &str) -> Option<u64> {
+    text.split_once(label)?
         .1
         .split_whitespace()
         .next()?
         .parse()
-        .ok()?;
-    Some(kib.saturating_mul(1024))
+        .ok()
 }
 
-/// Returns the lowest limit of `ulimit -d` and `ulimit -v`.
+/// Returns the limits of `ulimit -d` and `ulimit -v`.
 #[cfg(unix)]
-fn of_process() -> u64 {
+fn of_process() -> [u64; 2] {
     let limit = |resource: rlimit::Resource| resource.get_soft().unwrap_or(u64::MAX);
-    limit(rlimit::Resource::DATA).min(limit(rlimit::Resource::AS))
+    [rlimit::Resource::DATA, rlimit::Resource::AS].map(limit)
 }
 
 #[cfg(not(unix))]
-fn of_process() -> u64 {
-    u64::MAX
+fn of_process() -> [u64; 2] {
+    [u64::MAX; 2]
 }
 
 /// Returns the memory of a Linux machine, or the lower limit of a container or of a systemd unit.

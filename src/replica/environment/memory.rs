@@ -23,7 +23,7 @@ impl MemoryUse {
     }
 
     /// Returns the bytes from which writes are refused.
-    fn usable(&self) -> u64 {
+    pub fn usable(&self) -> u64 {
         self.limit - RESERVE_BYTES.clamp(self.limit / 4, self.limit / 2)
     }
 
@@ -42,7 +42,7 @@ impl MemoryUse {
         };
         (self.used >= self.usable() / 8 * 7).then(|| {
             format!(
-                "the node's memory {state} {} MiB, from which it refuses writes that add data, because its limit is {} MiB",
+                "the node's memory {state} {} MiB, and beyond that it refuses writes that add data; its limit is {} MiB",
                 self.usable() >> 20,
                 self.limit >> 20
             )

@@ -2,6 +2,7 @@
 #![cfg(target_os = "linux")]
 
 use crate::harness::{Cluster, Connection, Options, Running, eventually, network::DEV, run};
+use alloy::primitives::{B256, keccak256};
 use serde_json::{Value, json};
 
 const LIMITED: [&str; 4] = ["sh", "-c", r#"ulimit -d 393216; exec "$@""#, "sh"];
@@ -9,8 +10,12 @@ const REWRITER: &str = "0x00000000000000000000000000000000000c0de0";
 
 /// Writes large codes until the chain refuses one, and returns the error.
 async fn fill(chain: &mut Connection) -> String {
+    fill_with(chain, &"7f".repeat(500_000)).await
+}
+
+async fn fill_with(chain: &mut Connection, digits: &str) -> String {
     for index in 1..2_000 {
-        let code = format!("0x{index:08x}{}", "7f".repeat(500_000));
+        let code = format!("0x{index:08x}{digits}");
         if let Err(error) = chain
             .call(
                 "anvil_setCode",
@@ -21,7 +26,7 @@ async fn fill(chain: &mut Connection) -> String {
             return error.to_string();
         }
     }
-    panic!("a gigabyte was accepted");
+    panic!("all codes were accepted");
 }
 
 /// Rewrites a thousand slots between snapshots until the chain refuses, and returns the error.
@@ -82,12 +87,27 @@ async fn a_full_main_chain_still_reads_backs_up_and_resets() {
     }
 }
 
+/// Pieces of this size leave the most memory mapped but unused.
+#[tokio::test]
+async fn three_nodes_can_be_filled_again_with_small_random_codes() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut node = Running::start_through(&LIMITED.map(str::to_owned), dir.path(), 3, &[]).await;
+    let words = std::iter::successors(Some(B256::ZERO), |word| Some(keccak256(word)));
+    let code: String = words.take(3_000).map(alloy::hex::encode).collect();
+    for _ in 0..2 {
+        let refusal = fill_with(&mut node.nodes[0], &code).await;
+        assert!(refusal.contains("short of memory"), "{refusal}");
+        node.ask("anvil_reset", json!([])).await;
+        assert!(eventually(async || node.nodes[0].call("evm_mine", json!([])).await.is_ok()).await);
+    }
+}
+
 #[tokio::test]
 async fn full_branches_and_named_chains_leave_room_for_the_main_chain() {
     for (kind, with_snapshots, limit) in [
         ("branch", false, "branch_bytes_max"),
         ("branch", true, "branch_bytes_max"),
-        ("chain", false, "memory"),
+        ("chain", false, "chains_memory_bytes_max"),
         ("chain", true, "chains_memory_bytes_max"),
     ] {
         let dir = tempfile::tempdir().unwrap();
