@@ -151,7 +151,7 @@ export class Stepper {
     return html`<li class="${kind} ${row.failed ? 'failed' : ''}" .style=${`--depth: ${depth}`} aria-current=${row === this.#selected ? 'step' : null} data-row @click=${click}>
       <div class="what">
         ${isUnfolded !== undefined && html`<button class="fold" aria-expanded=${String(isUnfolded)} aria-label="Inner calls" @click=${() => this.#unfolded.set(row, !isUnfolded) && redraw()}></button>`}
-        ${said === undefined ? this.#phrase(row) : html`<small class="kind">console</small> ${said}`}${row.undone && row.gas === undefined && html` <small class="kind">undone</small>`}${path && row.line && html` <small class="place">${printable(path.split('/').at(-1))}:${row.line}</small>`}
+        ${said === undefined ? this.#phrase(row) : html`<small class="kind">console</small> ${said}`}${row.undone && row.gas === undefined && html` <small class="kind mocked">undone</small>`}${path && row.line && html` <small class="place">${printable(path.split('/').at(-1))}:${row.line}</small>`}
       </div>
       ${row.gas !== undefined && said === undefined && html`<span class="gas">${grouped(row.gas)}</span>
         <span class="share" aria-hidden="true"><i .style=${width(row.gas)}></i><i class="own" .style=${width(own)}></i></span>`}
@@ -165,7 +165,7 @@ export class Stepper {
     if (row.kind === 'event') return html`${label} ${logLine(row)}`;
     if (row.kind === 'write') return html`${label} ${this.#written(row)}`;
     if (row.kind === 'selfdestruct') return html`${label} ${money(row.value)} to ${addressLink(row.to)}`;
-    return html`${label} ${row.contract && `${row.contract}.`}<b>${row.function}</b>${row.kind === 'function' && html`<span class="args">(${slotList(row.arguments)})</span>`}${row.results.length > 0 && html` <span class="returned">${slotList(row.results)}</span>`}`;
+    return html`${label} ${row.contract && `${row.contract}.`}<b>${row.function}</b>${row.kind === 'function' && html`<span class="args">(${slotList(row.arguments)})</span>`}${row.results.length > 0 && html` <span class="returned">${slotList(row.results)}</span>`}${row.failed && html` <small class="kind mocked">failed</small>`}`;
   }
 
   /** @param {Row} row */
@@ -178,6 +178,7 @@ export class Stepper {
     const [slot, before, after] = [words.slot, words.before ?? 0, words.after].map(BigInt);
     const named = names.placesAt(slot).map((place) => (place.type.encoding === 'dynamic_array' ? lengthAt(place) : place));
     const changed = named.filter((place) => partOf(before, place) !== partOf(after, place));
+    if (before === after && named.length > 1) return html`slot ${String(slot)}, unchanged`;
     const places = changed.length ? changed : named.length && before === after ? named : [otherPlace(layout, slot)];
     return places.map((place, at) => html`${at ? ', ' : ''}${pathView(layout, place)}: ${words.before ? valueView(address, place, before) : '?'} → ${valueView(address, place, after)}`);
   }
@@ -197,7 +198,7 @@ export class Stepper {
     const unknown = [...(row.arguments ?? []), ...(row.results ?? [])].filter((slot) => slot.unknown);
     const markOf = (/** @type {number} */ line) => (!row.code && line === row.line ? { kind: 'run now' } : code.executed.includes(line) && { kind: 'run' });
     return html`<li class="step"><figure>
-      <figcaption title=${path}>${fileName(path)}:${code.firstLine} <small>The marked lines have run.</small></figcaption>
+      <figcaption title=${path}>${fileName(path)}:${code.firstLine} <small>(the marked lines have run)</small></figcaption>
       ${listing(lines.map((line) => line.replace(indent, '')).join('\n'), markOf, 'Source', code.firstLine)}
       ${unknown.map((slot) => html`<p class="quiet">The value of <code>${slot.name || slot.type}</code> is not shown, because ${slot.unknown}.</p>`)}
     </figure></li>`;

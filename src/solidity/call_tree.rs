@@ -112,7 +112,7 @@ pub struct Slot<'a> {
 #[non_exhaustive]
 #[allow(missing_docs)] // the messages say it
 pub enum Doubt {
-    #[error("it refers to memory, storage, calldata or code, and only value types are read")]
+    #[error("it refers to memory, storage, calldata or code")]
     Reference,
     #[error("the compiler has removed, added or moved values of this function")]
     Reshaped,

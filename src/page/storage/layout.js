@@ -43,7 +43,7 @@ function rootOf(id) {
 const asPattern = (name) => name.replaceAll('$', '\\$');
 
 /**
- * Returns the slot to which the code points a namespace's struct, if all functions that return the struct agree on one.
+ * Returns the slot to which the code points a namespace's struct, if all assignments to its pointers agree on one.
  *
  * @type {(struct: Declaration, declarations: Declarations) => bigint | undefined}
  */
@@ -63,8 +63,8 @@ function slotInCode(struct, declarations) {
     const inner = isCall ? overrides.length === 1 && overrides[0][1] : local ?? declarations.find(name, struct)?.body;
     return inner ? valueOf(inner, body, depth + 1) : undefined;
   }
-  const getter = new RegExp(`returns ?\\( ?${asPattern(struct.name)} storage [\\w$]+ ?\\) ?\\{([^}]*?)\\.slot ?:= ?([^}]+)\\}`, 'g');
-  const slots = new Set(Array.from(struct.file.code.matchAll(getter), ([, body, expression]) => valueOf(expression, body)));
+  const pointer = new RegExp(`(?<![\\w$])${asPattern(struct.name)} storage ([\\w$]+) ?(?:\\) ?\\{|;)([^}]*?)(?<![\\w$])\\1\\.slot ?:= ?([^}]+)\\}`, 'g');
+  const slots = new Set(Array.from(struct.file.code.matchAll(pointer), ([, , body, expression]) => valueOf(expression, body)));
   return slots.size === 1 ? [...slots][0] : undefined;
 }
 

@@ -93,7 +93,7 @@ export function storageOf(address) {
     return html`${error ? trouble(error) : place && table.view('Result', listOf([place], true))}
       ${contract.proxy && html`<p class="quiet">The variables are declared by ${addressLink(contract.proxy.implementation)}. The values are stored at this address.
         ${Number(block) < forkBlock && html`<b>This is the current implementation. Before the fork, the proxy may have used a different one.</b>`}</p>`}
-      ${layout.warnings.map((warning) => html`<p class="notice" role="note">${printable(warning)}</p>`)}
+      ${layout.warnings.map((/** @type {string} */ warning) => html`<p class="notice" role="note">${printable(warning)}</p>`)}
       ${completeness(writes)}
       ${layout.storage.length > 0 && table.view('Variable', listOf(membersAt(layout), true))}
       ${layout.isComplete && !layout.storage.length && html`<p class="quiet older">This contract declares no storage variables.</p>`}

@@ -15,6 +15,14 @@ pub(super) fn run(flags: &TraceFlags, printer: &Printer) -> Result<(), CliError>
         let tree: Value = call(&flags.node.url, "debug_callTree", json!([flags.hash])).await?;
         printer.text(text(&tree));
         printer.json(&tree);
+        if tree["rows"][0]["failed"] == true {
+            let failure: Value =
+                call(&flags.node.url, "debug_stackTrace", json!([flags.hash])).await?;
+            printer.text(format!(
+                "\n{}",
+                failure["text"].as_str().unwrap_or_default()
+            ));
+        }
         Ok::<_, RequestError>(())
     })
 }

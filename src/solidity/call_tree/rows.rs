@@ -32,6 +32,8 @@ struct Node<'a> {
     last: Option<usize>,
     /// The row in which a modifier goes on after the function's body.
     sequel: Option<usize>,
+    /// The gas and the expressions since the body, which move to that row if the modifier gets one.
+    after_body: (u64, BTreeSet<usize>),
 }
 
 impl<'a> Node<'a> {
@@ -47,6 +49,7 @@ impl<'a> Node<'a> {
             executed: BTreeSet::new(),
             last: None,
             sequel: None,
+            after_body: (0, BTreeSet::new()),
         }
     }
 }
@@ -138,6 +141,13 @@ impl<'a> Rows<'a> {
         self.nodes[place.node].sequel.unwrap_or(place.node)
     }
 
+    /// Returns whether a row is a modifier that later rows have interrupted.
+    fn is_after_body(&self, index: usize) -> bool {
+        let node = &self.nodes[index];
+        matches!(&node.subject, Subject::Function(call) if call.is_modifier)
+            && self.nodes[node.parent].children.last() != Some(&index)
+    }
+
     /// Adds a row, unless the tree is full.
     pub(super) fn add(&mut self, place: Place, subject: Subject<'a>) -> Option<usize> {
         let limit = if matches!(subject, Subject::Call(..)) {
@@ -150,14 +160,16 @@ impl<'a> Rows<'a> {
             return None;
         }
         let mut parent = self.current(place);
-        let node = &self.nodes[parent];
-        let origin = node.last;
-        if matches!(&node.subject, Subject::Function(call) if call.is_modifier)
-            && self.nodes[node.parent].children.last() != Some(&parent)
-        {
+        let origin = self.nodes[parent].last;
+        if self.is_after_body(parent) {
+            let node = &mut self.nodes[parent];
+            let (gas, executed) = std::mem::take(&mut node.after_body);
+            node.gas -= gas;
+            node.executed = &node.executed - &executed;
             let sequel = Node {
                 function: node.function.clone(),
-                executed: origin.into_iter().collect(),
+                gas,
+                executed,
                 last: origin,
                 ..Node::new(node.subject.clone(), node.parent, node.origin)
             };
@@ -186,11 +198,16 @@ impl<'a> Rows<'a> {
     pub(super) fn charge(&mut self, place: Place, gas: u64) {
         let node = self.current(place);
         self.nodes[node].gas = self.nodes[node].gas.saturating_add(gas);
+        if self.is_after_body(node) {
+            let late_gas = &mut self.nodes[node].after_body.0;
+            *late_gas = late_gas.saturating_add(gas);
+        }
     }
 
     /// Records that an instruction with this span has run. `entry` is the name of the frame's own function.
     pub(super) fn visit(&mut self, place: Place, span: &Span<'a>, entry: Option<&str>) {
         let index = self.current(place);
+        let is_after_body = self.is_after_body(index);
         let node = &mut self.nodes[index];
         if node.function.is_none() && entry == Some(&span.function.name) {
             node.function = Some(span.clone());
@@ -201,7 +218,9 @@ impl<'a> Rows<'a> {
             .is_some_and(|function| span.is_in(function.function));
         if is_own && !span.is_whole() && node.last != Some(span.bytes.start) {
             node.last = Some(span.bytes.start);
-            node.executed.insert(span.bytes.start);
+            if node.executed.insert(span.bytes.start) && is_after_body {
+                node.after_body.1.insert(span.bytes.start);
+            }
         }
     }
 

@@ -2,7 +2,7 @@
 
 use super::{InternalCall, Slot, Subject};
 use crate::{Cause, Narrative, values::Notation};
-use alloy::primitives::{Address, B256, U256};
+use alloy::primitives::{Address, U256};
 use praline_chain::evm::trace::{
     console::line_of_call,
     effects::{Effect, FrameEffects},
@@ -10,13 +10,9 @@ use praline_chain::evm::trace::{
     tree::TreeNames as _,
 };
 
-/// Writes a word as a number, unless it looks like a hash, an address or packed values.
+/// Writes a word in hex, because its type is not known here: it may hold a negative number, or several values.
 fn word_text(word: U256) -> String {
-    if word.bit_len() <= 128 {
-        word.to_string()
-    } else {
-        B256::from(word).to_string()
-    }
+    format!("{word:#x}")
 }
 
 impl Narrative<'_> {

@@ -10,7 +10,7 @@ import { encodeAbiParameters, encodeErrorResult, parseAbi, parseAbiParameters } 
 import { openBrowser, openPage, rpc } from './browser.mjs';
 import { serveSavings } from './savings.mjs';
 
-const DATE = String.raw`\d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC`;
+const DATE = String.raw`[\d_]+ \(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC\)`;
 const folder = mkdtempSync(join(tmpdir(), 'praline-page-savings-'));
 
 /** @type {Awaited<ReturnType<typeof serveSavings>>} */
@@ -64,15 +64,14 @@ test('Solidity has colours in excerpts, sources and coverage, where what ran is 
 
 test('numbers are amounts, prices and dates, and results have names', async () => {
   await open(`tx/${savings.hashes.deposit}`);
-  await shows('.trace li', /Vault\.deposit\(assets 2\.5 USDX, receiver Account 0\)\s*2\.5 vUSDX/);
+  await shows('.trace li', /Vault\.deposit\(assets 2_500_000 \(2\.5 USDX\), receiver Account 0\)\s*2_500_000_000 \(2\.5 vUSDX\)/);
   await shows('.trace .returned', new RegExp(`^roundId 1, answer 0\\.9e8, startedAt ${DATE}, updatedAt ${DATE}, answeredInRound 1$`));
-  await shows('.logs li', 'assets 2.5 USDX, shares 2.5 vUSDX');
-  assert.equal(await page.locator('.logs .amount', { hasText: 'vUSDX' }).last().getAttribute('title'), '2500000000');
+  await shows('.logs li', 'assets 2_500_000 (2.5 USDX), shares 2_500_000_000 (2.5 vUSDX)');
   await open(`address/${savings.at.Vault}`);
-  await shows('.facts', /totalAssets\s*2\.5 USDX/, /totalSupply\s*2\.5 vUSDX/);
+  await shows('.facts', /totalAssets\s*2_500_000 \(2\.5 USDX\)/, /totalSupply\s*2_500_000_000 \(2\.5 vUSDX\)/);
   // The error is the token's, which the vault passes on.
   await open(`tx/${savings.hashes.refused}`);
-  await shows('.subject .failure', 'allowance 7.5 USDX, needed 50 USDX');
+  await shows('.subject .failure', 'allowance 7_500_000 (7.5 USDX), needed 50_000_000 (50 USDX)');
 });
 
 test('the frames of libraries are folded, and a proxy’s call has one row', async () => {
@@ -89,8 +88,8 @@ test('the frames of libraries are folded, and a proxy’s call has one row', asy
   await shows('.file .here', 'revert ERC20InsufficientAllowance');
 
   await open(`tx/${savings.hashes.mint}`);
-  await shows('.trace li', /Points\.mint\(to Account 0, value 12\.5 PTS\)\s*via Points \(implementation\)/);
-  assert.equal(await page.locator('.trace li').count(), 1);
+  await shows('.trace li', /Points\.mint\(to Account 0, value 1250 \(12\.5 PTS\)\)\s*via Points \(implementation\)/);
+  assert.equal(await page.locator('.trace li.call').count(), 1);
 
   const { url, from, at, encode } = savings;
   await assert.rejects(rpc(url, 'eth_call', { from, to: at.Vault, data: encode('Vault', 'deposit', 50_000_000n, from) }));
@@ -109,7 +108,7 @@ test('a contract has tabs, each with a URL, and commands are whole when asked fo
   const form = page.locator('form', { hasText: 'previewRedeem(' });
   await form.locator('input').fill('1 vUSDX');
   await form.getByRole('button', { name: 'Read' }).click();
-  await shows('output', /^1 USDX$/);
+  await shows('output', /^1_000_000 \(1 USDX\)$/);
   assert.equal(await page.locator('.snippet:visible').count(), 0);
   await form.getByRole('button', { name: 'cast' }).click();
   assert.match(await page.locator('.snippet:visible').innerText(), /^cast call .* 1000000000 -r http:\S+\s*$/);
@@ -144,10 +143,10 @@ test('a contract has the terminal’s name, whatever the page has loaded', async
 
 test('the variables of a namespace (ERC-7201) have names', async () => {
   await open(`tx/${savings.hashes.mint}`);
-  await shows('.changes tr', /_balances\[Account 0\]\s*0 PTS\s*12\.5 PTS/, /_minter\s*0\s*Account 0/, new RegExp(`_mintedAt\\s*0\\s*${DATE}`));
+  await shows('.changes tr', /_balances\[Account 0\]\s*0\s*1250 \(12\.5 PTS\)/, /_minter\s*0\s*Account 0/, new RegExp(`_mintedAt\\s*0\\s*${DATE}`));
   assert.doesNotMatch(await page.locator('.changes').innerText(), /slot/);
   await open(`address/${savings.at.Points}/storage`);
-  for (const [name, value] of [['_balances[Account 0]', /^12\.5 PTS$/], ['_initialized', /^1$/]]) {
+  for (const [name, value] of [['_balances[Account 0]', /^1250 \(12\.5 PTS\)$/], ['_initialized', /^1$/]]) {
     await page.getByLabel('variable or slot').fill(name);
     await page.getByRole('button', { name: 'Read' }).click();
     await shows('[aria-label=Result] td', value);
@@ -171,13 +170,13 @@ test('mocks and other cheats show at once, and a mocked result is marked', async
   await shows('.facts', /Balance\s*1 ETH/);
   const round = encodeAbiParameters(parseAbiParameters('uint80, int256, uint256, uint256, uint80'), [7n, 300_000_000_000n, 1_700_000_000n, 1_700_000_000n, 7n]);
   await rpc(url, 'anvil_mockCall', at.Feed, encode('Feed', 'latestRoundData'), round);
-  await shows('.mocks li', /latestRoundData\(\) roundId 7, answer 3_000e8, startedAt 2023-11-14 22:13:20 UTC/);
+  await shows('.mocks li', /latestRoundData\(\) roundId 7, answer 3_000e8, startedAt 1_700_000_000 \(2023-11-14 22:13:20 UTC\)/);
   await shows('.facts dd', /answer 3_000e8.* mocked$/);
   await shows('h1', 'Feed mocked');
 
   await open(`tx/${await write('Vault', 'deposit', 1n, from)}`);
   await shows('.trace li', /Feed\.latestRoundData.*roundId 7.* mocked/);
-  await shows('.subject .failure', 'StalePrice(updatedAt 2023-11-14 22:13:20 UTC)');
+  await shows('.subject .failure', 'StalePrice(updatedAt 1_700_000_000 (2023-11-14 22:13:20 UTC))');
   assert.equal(await page.locator('.trace .mocked').count(), 1);
 
   await open(`address/${at.Dollar}`);

@@ -97,13 +97,13 @@ const shows = async (page, selector, ...texts) => {
 async function tour(context, { at, customer, hashes }, url) {
   const { page, open } = await visit(context, url);
   await open('');
-  await shows(page, '.entry', 'Router.route(amount 250_000_000, bps 30)', 'Dollar.transfer(to Account 1, value 1,623.5 USDX)', 'deploy Badge', 'deploy Dollar');
+  await shows(page, '.entry', 'Router.route(amount 250_000_000, bps 30)', 'Dollar.transfer(to Account 1, value 1_623_500_000 (1,623.5 USDX))', 'deploy Badge', 'deploy Dollar');
 
   await open(`tx/${hashes.route}`);
-  await shows(page, '.logs li', 'Transfer(from Account 1, to Router, value 250 USDX)', 'Transfer(from zero address, to Account 1, tokenId 1)', /Bank\s*Deposited\(/);
+  await shows(page, '.logs li', 'Transfer(from Account 1, to Router, value 250_000_000 (250 USDX))', 'Transfer(from zero address, to Account 1, tokenId 1)', /Bank\s*Deposited\(/);
   await shows(page, '.flows tr', /Account 1\s*\+BADGE #1\s*−250 USDX/, /Router\s*\+0\.75 USDX/, /Bank\s*\+249\.25 USDX/);
   await shows(page, '.trace li', 'routing 250000000', 'Fees.fee(amount 250_000_000, bps 30)');
-  assert.equal(await page.locator('.snippet code').textContent(), `cast run ${hashes.route} -r ${url}`);
+  assert.equal(await page.locator('.snippet code', { hasText: 'cast run' }).textContent(), `cast run ${hashes.route} -r ${url}`);
   await shows(page, '.flame button', 'Router.route', 'Router.say', 'Fees.fee', 'ERC1967Proxy.fallback', 'Bank.deposit', 'ERC20._update', 'ERC721._mint');
 
   await open(`address/${at.Bank}`);
@@ -125,7 +125,7 @@ test('at the plain URL', async (context) => {
   await shows(page, '.facts dd', '998,376.5 USDX');
 
   await open(`tx/${hashes.route}`);
-  await shows(page, '.changes tr', /coins\[Account 1\]\s*0\s*249_250_000/, /_balances\[Router\]\s*0 USDX\s*0\.75 USDX/, /_owners\[1\]\s*0\s*Account 1/);
+  await shows(page, '.changes tr', /coins\[Account 1\]\s*0\s*249_250_000/, /_balances\[Router\]\s*0\s*750_000 \(0\.75 USDX\)/, /_owners\[1\]\s*0\s*Account 1/);
   assert.doesNotMatch(await page.locator('.changes').innerText(), /<0\./);
   assert.equal(await page.locator('.hint').count(), 0);
 

@@ -65,5 +65,7 @@ test('the command prints the same tree, in the order in which it happened', asyn
   const tree = JSON.parse(trace('--json'));
   assert.deepEqual(tree, await rpc(node, 'debug_callTree', swapped));
   assert.equal(tree.rows.map(({ depth, kind }) => `${depth} ${kind}`).join(), '0 call,1 modifier,2 write,1 call,2 function,1 function,2 write,2 event,1 modifier,2 write');
+  assert.ok(tree.rows.at(-2).gas >= 100, 'the rest of the modifier pays for its write');
+  assert.match(execFileSync(praline, ['trace', refused, '--url', node], { encoding: 'utf8' }), /\nreverted with Slippage.*\n +at Pool/);
   assert.match(trace(), /\d+ {2}│ │ Fees::_rebate\(trader: Account 0, fee: 187500000000000\) → 0 {2}Fees.sol:9\n/);
 });

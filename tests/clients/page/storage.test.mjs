@@ -63,7 +63,7 @@ test('structs, arrays and mapping entries have their values', async () => {
   await openStorage(node);
   await shows('.storage tr', /orders\[2\]\.amount\s*30\b/, /orders\[0\]\.side\s*Sell/, /orders\[1\]\.tick\s*-7/, /orders\[1\]\.owner\s*Account 0/);
   await shows('.storage tr', /_roles\[CLERK\]\.hasRole\[Account 0\]\s*true/, /notes\["a\.b\]"\]\[-3\]\[0\]\s*5/, /squares\[1\]\s*1\b/, /squares\[40\]\s*1600/);
-  await shows('.storage tr', /slot 999\s*0xbeef/, /implementation \(EIP-1967\)\s*Ledger/);
+  await shows('.storage tr', /slot 999\s*0x0{60}beef/, /implementation \(EIP-1967\)\s*Ledger/);
   assert.equal(await page.getByLabel('Other written slots').locator('tbody tr').count(), 2);
 });
 
@@ -78,7 +78,7 @@ test('long arrays and strings load in pages, and fit a phone', async () => {
 });
 
 test('any path can be read, and a wrong path is explained', async () => {
-  for (const [place, value] of [['marks[69]', /\]\s*169/], ['notes["a.b]"][-3][0]', /\]\s*5/], ['_roles[CLERK].hasRole[Account 0]', 'true'], ['orders.length', /length\s*3/], ['999', '0xbeef']]) {
+  for (const [place, value] of [['marks[69]', /\]\s*169/], ['notes["a.b]"][-3][0]', /\]\s*5/], ['_roles[CLERK].hasRole[Account 0]', 'true'], ['orders.length', /length\s*3/], ['999', /0x0{60}beef/]]) {
     await read(place);
     await shows('[aria-label=Result] tr', value);
   }

@@ -75,7 +75,7 @@ test('a call that was not sent shows what it would do', async () => {
   await open(`address/${traffic.cocoa.address}/write`);
   const transfer = form('transfer(');
   const nonce = await rpc(NODE, 'eth_getTransactionCount', ACCOUNT, 'latest');
-  for (const [amount, outcome] of [['1e18', 'event Transfer(from Account 0, to Account 1, value 1 COCOA)'], ['1e30', 'InsufficientBalance']]) {
+  for (const [amount, outcome] of [['1e18', 'event Transfer(from Account 0, to Account 1, value 1e18 (1 COCOA))'], ['1e30', 'InsufficientBalance']]) {
     await transfer.locator('input').nth(0).fill(BOB);
     await transfer.locator('input').nth(1).fill(amount);
     await button('Trace', transfer).click();
@@ -92,7 +92,7 @@ test('variables are read as they were at any block, and events by their kind', a
   for (const [place, block, value] of [
     ['totalSupply', 'latest', '1,000,000 COCOA'],
     ['symbol', 'latest', 'COCOA'],
-    [`balanceOf[${BOB}]`, String(Number(deployedAt)), /^0 COCOA$/],
+    [`balanceOf[${BOB}]`, String(Number(deployedAt)), /^0$/],
     [`allowance[${BOB}][${traffic.pool.address}]`, String(Number(blockNumber)), 'max'],
     ['balanceOf', 'latest', /[1-9] entries found/],
     ['sweetness', 'latest', 'there is no variable sweetness'],

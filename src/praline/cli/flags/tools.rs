@@ -133,9 +133,14 @@ fn percent(text: &str) -> Result<f64, String> {
 #[derive(Debug, Args)]
 pub(in crate::cli) struct TraceFlags {
     /// Hash of the transaction
+    #[arg(value_parser = transaction_hash)]
     pub(in crate::cli) hash: alloy::primitives::B256,
     #[command(flatten)]
     pub(in crate::cli) node: OneNode,
+}
+
+fn transaction_hash(text: &str) -> Result<alloy::primitives::B256, &'static str> {
+    text.parse().map_err(|_| "expected 0x and 64 hex digits")
 }
 
 #[derive(Debug, Args)]
