@@ -12,12 +12,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
+import { isDeepStrictEqual } from 'node:util';
 import { freePorts, praline, root, serve, start } from './lib/serve.mjs';
 
 /** Methods whose answers depend on the clock, on random ids or on the process. */
 const UNREPEATABLE = /Filter|IntervalMining|increaseTime|setTime$|Sync$|metadata|nodeInfo|dumpState|newAccount|^cluster_/;
 
 const post = async (url, body) => (await fetch(url, { method: 'POST', headers: { 'content-type': 'application/json' }, body })).text();
+
+/** Online, the ratios of `eth_feeHistory` are parsed and written again, which can change their last digit. */
+const parsed = (answer) => JSON.parse(answer, (key, value) => (key === 'gasUsedRatio' ? value.map((ratio) => ratio.toFixed(12)) : value));
 
 async function startFork(flags) {
   const port = await freePorts(1);
@@ -70,7 +74,9 @@ for (const suite of ['cast', 'ethers', 'viem', 'web3', 'python']) {
     const online = await replay(calls, ['--fork-url', network.urls[0], ...facts]);
     const offline = await replay(calls, ['--fork-offline', ...facts]);
     const differences = calls.flatMap((call, index) => {
-      if (online[index] === offline[index]) return [];
+      if (isDeepStrictEqual(parsed(online[index]), parsed(offline[index]))) return [];
+      // The file has no logs from before the fork, and a partial list would be wrong.
+      if (call.method === 'eth_getLogs' && call.params[0].fromBlock === '0x0' && offline[index].includes('--fork-offline')) return [];
       return [[JSON.stringify(call), online[index], offline[index]].map((line) => line.slice(0, 300))];
     });
     context.diagnostic(`${calls.length} calls`);

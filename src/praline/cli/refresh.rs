@@ -61,7 +61,7 @@ pub(super) fn run(flags: &RefreshFlags, printer: &Printer) -> Result<(), CliErro
 
 fn text(report: &Report) -> String {
     let [moved, kept, gone] = if report.dry_run {
-        ["would move", "Would be kept", "Would be gone"]
+        ["would move", "Would be kept", "Would be removed"]
     } else {
         ["has moved", "Kept", "Gone"]
     };

@@ -28,7 +28,7 @@ pub(super) enum StatusError {
     )]
     Unreachable(String),
     #[error(
-        "the node runs, but refuses to tell its status; use a token that is not limited to some chains"
+        "the node runs, but refuses to tell its status; check that it is a Praline node, and use a token that is not limited to some chains"
     )]
     Refused,
     #[error("{up} of {all} nodes respond and {quorum} are needed: start more of them")]
@@ -166,7 +166,7 @@ async fn request_status(name: String, url: String) -> Row {
     let refuses = matches!(
         response,
         Err(CallError::Rpc {
-            code: UNAUTHORIZED,
+            code: UNAUTHORIZED | jsonrpsee::types::error::METHOD_NOT_FOUND_CODE,
             ..
         } | CallError::Refused {
             status: 401 | 403,
@@ -421,12 +421,17 @@ fn history_text(window: &crate::api::HistoryWindow) -> String {
     } else {
         ""
     };
+    let part = match window.setting.as_str() {
+        "storage.prune_history" => "the states of ",
+        "storage.transaction_block_keeper" => "the transactions of ",
+        _ => "",
+    };
     let source = match &window.set_by[..] {
         [] => "an earlier config or flag".to_owned(),
         names => names.join(", "),
     };
     format!(
-        "history: `{}` keeps {}{unit}, set by {source}",
+        "history: `{}` keeps {part}{}{unit}, set by {source}",
         window.setting, window.keeps
     )
 }

@@ -221,6 +221,7 @@ fn mining_flags_have_the_meaning_of_anvil() {
     for (words, automine, interval_ms) in [
         (&[][..], true, 0),
         (&["-b", "2"], false, 2000),
+        (&["-b", "2s", "--gas-limit", "30_000_000"], false, 2000),
         (&["-b", "0.25"], false, 250),
         (&["-b", "86400"], false, 86_400_000),
         // In ganache, a block time of 0 means automine.

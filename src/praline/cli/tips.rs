@@ -21,6 +21,9 @@ pub(super) fn improve(mut error: Error, words: &[OsString]) -> Error {
         ErrorKind::InvalidSubcommand => error
             .get(ContextKind::InvalidSubcommand)
             .map(|word| for_command(command, &word.to_string())),
+        ErrorKind::ArgumentConflict if error.get(ContextKind::InvalidSubcommand).is_some() => {
+            Some("put a command before its flags, and quote a value that contains spaces, such as a mnemonic".to_owned())
+        }
         ErrorKind::UnknownArgument => error
             .get(ContextKind::InvalidArg)
             .and_then(|flag| for_flag(command, &flag.to_string())),

@@ -45,7 +45,7 @@ pub(super) fn number<const MIN: u64, const MAX: u64>(
 fn parse_number(text: &str) -> Option<u64> {
     match text.strip_prefix("0x") {
         Some(digits) => u64::from_str_radix(digits, 16).ok(),
-        None => text.parse().ok(),
+        None => text.replace('_', "").parse().ok(),
     }
 }
 

@@ -124,6 +124,12 @@ async fn read_base(
     target: ForkTarget,
     backend: &dyn Backend,
 ) -> Result<ForkBase, NodeError> {
+    if forks_itself(config) {
+        return Err(NodeError::Fork {
+            host: host(config),
+            reason: "this URL leads to the chain itself; to fork another node, start this one with a different `--port`".to_owned(),
+        });
+    }
     let reading = async {
         let upstream = backend.upstream().ok_or(UpstreamError::NoUrl)?;
         let base = upstream.base(target).await?;
@@ -236,6 +242,20 @@ pub(super) async fn resume(
         printer.warning(&failed(config, &error).to_string());
     }
     Ok(())
+}
+
+/// Compares addresses, because a starting member cannot be asked: it serves no request before its fork is ready.
+fn forks_itself(config: &ClusterConfig) -> bool {
+    let normalized = |address: &str| match address.rsplit_once(':') {
+        Some(("localhost" | "0.0.0.0", port)) => format!("127.0.0.1:{port}"),
+        _ => address.to_owned(),
+    };
+    host(config).split_once("://").is_some_and(|(_, upstream)| {
+        config
+            .members
+            .iter()
+            .any(|own| normalized(&own.member.rpc_address) == normalized(upstream))
+    })
 }
 
 fn host(config: &ClusterConfig) -> String {

@@ -22,7 +22,7 @@ fn spared_history(policy: &Policy, own: MemberId) -> impl Iterator<Item = String
         .mentioned()
         .filter(move |(name, ..)| policy.is_left_by_flag(own, name));
     lapsed.chain(left.map(|(name, ..)| {
-        format!("the config's `{name}` is not in force, because it would delete history that was kept while a flag replaced it; to apply it, pass its value as a flag once, or edit it")
+        format!("the config's `{name}` is not in force, because it would delete history that was kept while a flag replaced it; to apply it, change its value")
     }))
 }
 

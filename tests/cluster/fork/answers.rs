@@ -363,3 +363,21 @@ async fn a_mistake_in_the_env_file_is_named() {
         );
     }
 }
+
+#[tokio::test]
+async fn a_node_does_not_start_as_a_fork_of_its_own_port() {
+    let (dir, port) = (
+        tempfile::tempdir().unwrap(),
+        crate::harness::free_ports(1).to_string(),
+    );
+    let url = format!("http://localhost:{port}");
+    let ended = crate::harness::run(
+        dir.path(),
+        ["--nodes", "1", "--port", &port, "--fork-url", &url],
+    )
+    .await;
+    assert!(
+        format!("{ended:?}").contains("leads to the chain itself"),
+        "{ended:?}"
+    );
+}

@@ -73,7 +73,7 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
         ("fork.chain_id", "--fork-chain-id <ID>", "Chain id of the upstream network, so that Praline does not have to request it"),
         ("fork.keep_delegations", "--fork-keep-delegations", "Keep delegations (EIP-7702) of dev accounts on the upstream network"),
         ("fork.cache=false", "--no-storage-caching", "Do not cache upstream state for later runs"),
-        ("fork.cache_path", "--fork-cache-path <DIR>", "Directory of the fork cache. With this flag, Praline also caches upstream nodes that run on this machine [default: praline/forks in the user's cache directory]"),
+        ("fork.cache_path", "--fork-cache-path <DIR>", "Directory of the fork cache. With this flag, Praline also caches upstream nodes that are dev chains [default: praline/forks in the user's cache directory]"),
         ("fork.retries", "--retries <NUM>", "Number of retries of a failed upstream request [default: 5]"),
         ("fork.retry_backoff_ms", "--fork-retry-backoff <MS>", "Backoff before the first retry, in milliseconds. It doubles each time [default: 1000]"),
         ("fork.timeout_ms", "--timeout <MS>", "Timeout of an upstream request, in milliseconds [default: 45000]"),
@@ -84,7 +84,7 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
     ("Chain", Of::Cluster, &[
         ("chain.chain_id fork.own_chain_id", "--chain-id <ID>", "Chain id [default: 31337, or the forked network's id]"),
         ("chain.network_id fork.own_network_id", "-i --network-id <ID>", "Result of net_version [default: the chain id]"),
-        ("chain.hardfork fork.rules", "-k --hardfork <FORK>", "Hardfork, from frontier to amsterdam, for example cancun. Upgrade names such as pectra and fusaka work too. A stored chain keeps its hardfork [default: latest]"),
+        ("chain.hardfork fork.rules", "-k --hardfork <FORK>", "Hardfork, from frontier to amsterdam, for example cancun. Upgrade names such as pectra and fusaka work too. A stored chain keeps its hardfork [default: bpo2, which you can also call `latest`]"),
         ("chain.network", "--network <NAME>", "Network family: ethereum, optimism (L1 fee, deposits) or arbitrum [default: ethereum, or the forked network's family]"),
         ("chain.network=optimism", "--optimism", "The same as `--network optimism`"),
         ("chain.genesis_file chain.genesis_as=geth", "--genesis <FILE>", "Start from a geth genesis.json, which sets the chain id, the hardforks and the whole initial state"),

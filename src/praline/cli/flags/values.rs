@@ -99,6 +99,7 @@ fn networks(text: &str) -> Result<Value, String> {
 /// Reads seconds with decimals. 0 means automine, as in ganache.
 fn milliseconds(text: &str) -> Result<String, String> {
     let refuse = || format!("`{text}` is not a number of seconds from 0 to 86400");
+    let text = text.strip_suffix('s').unwrap_or(text);
     let (whole, decimals) = text.split_once('.').unwrap_or((text, "0"));
     let is_number = |part: &str| !part.is_empty() && part.bytes().all(|b| b.is_ascii_digit());
     if !is_number(whole) || !is_number(decimals) || decimals.len() > 3 {

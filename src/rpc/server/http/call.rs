@@ -42,7 +42,8 @@ pub(super) async fn respond(
         let key = request
             .headers()
             .get(IDEMPOTENCY_KEY)
-            .map(HeaderValue::as_bytes);
+            .map(HeaderValue::as_bytes)
+            .filter(|key| !key.is_empty());
         (key.is_some() || caller.is_forwarded).then(|| Arc::new(Attempt::new(key)))
     });
     let (body, _room) = match read_body(request.into_body(), memory, limits).await {
