@@ -29,8 +29,8 @@ const pages = new Map([...listed, SUMMARY].map((path) => [path, nameOf(path)]));
 
 /** Copies a file that is no page, and returns its path on the site. */
 function attach(/** @type {string} */ path) {
-  // Hosts and archives leave hidden directories out.
-  const copy = `files/${path.replace(/(^|\/)\./g, '$1')}${/\.(webp|png|svg)$/.test(path) ? '' : '.txt'}`;
+  // Hosts and archives leave hidden directories out, and mdBook rewrites any link that contains `.md`.
+  const copy = `files/${path.replace(/(^|\/)\./g, '$1').replace(/\.md$/, '')}${/\.(webp|png|svg)$/.test(path) ? '' : '.txt'}`;
   cpSync(join(root, path), join(source, copy));
   return copy;
 }

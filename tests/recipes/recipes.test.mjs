@@ -148,7 +148,7 @@ async function countedNetwork(t, chainId) {
  * @param {import('node:test').TestContext} t
  */
 async function bridgeOf(t) {
-  const project = projectOf(t, 'docs/bridge.md');
+  const project = projectOf(t, 'docs/chains.md');
   const sources = { 'src/Bridge.sol': { content: readFileSync(join(project, 'src/Bridge.sol'), 'utf8') } };
   const input = { language: 'Solidity', sources, settings: { outputSelection: { '*': { '*': ['abi', 'evm.bytecode.object'] } } } };
   const solc = createRequire(join(root, 'tests/clients/package.json'))('solc');
@@ -190,7 +190,7 @@ test('pytest-xdist', { skip: !python && 'needs PRALINE_PYTHON' }, async (t) => {
 });
 
 test('the indexer passes, and fails if it asks for a range', async (t) => {
-  const project = projectOf(t, 'docs/testing.md');
+  const project = projectOf(t, 'docs/chaos.md');
   const command = [project, process.execPath, ['--test', '--test-reporter=tap']];
   await passes(/# pass 3/, ...command);
   const naive = `let next = 0n;

@@ -7,12 +7,11 @@ use serde_json::{Value, json};
 #[tokio::test]
 async fn the_team_s_command_continues_its_chain() {
     let page = read("docs/operating.md");
-    let (_, block) = page
-        .split_once("## One machine\n\n```sh\npraline ")
-        .unwrap();
+    let (_, block) = page.split_once("```sh\npraline ").unwrap();
     let (command, _) = block.split_once("```").unwrap();
     let (dir, port) = (tempfile::tempdir().unwrap(), free_ports(1).to_string());
-    let flags = command.split_whitespace().filter(|word| *word != "\\");
+    let command = command.replace("0.0.0.0", "127.0.0.1");
+    let flags = command.split_whitespace();
     let flags: Vec<&str> = flags.chain(["--port", &port]).collect();
     let mut seen: Vec<Value> = Vec::new();
     for name in ["first", "second"] {

@@ -158,7 +158,7 @@ async fn two_runs_with_one_seed_give_one_chain_and_one_journal() {
     }
 }
 
-/// The recipe of `docs/testing.md`: transactions one by one through the plain URL, while an app polls the other.
+/// The recipe of `docs/chaos.md`: transactions one by one through the plain URL, while an app polls the other.
 #[tokio::test]
 async fn the_recipe_of_the_manual_gives_one_head() {
     let runs = std::env::var("PRALINE_RECIPE_RUNS").map_or(3, |runs| runs.parse().unwrap());

@@ -46,7 +46,7 @@ test("a wallet's settings work, and so does the cure of a stale nonce", async (t
 
 test("a team's chain", async (t) => {
   const shell = await shellOf(t);
-  assert.equal((await follow(shell, pageOf('team.md'))).compared, 3);
+  assert.equal((await follow(shell, pageOf('operating.md').split('\n## Three machines')[0])).compared, 3);
   assert.notDeepEqual(readdirSync(join(shell.cwd, 'backups')), []);
   assert.match((await shell.run('cast block-number --rpc-url $RPC')).output, /revoked/);
   // A proxy's header makes this client a stranger.

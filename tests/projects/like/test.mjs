@@ -1,5 +1,5 @@
 // Compares `--like hardhat`, `anvil` and `ganache` with those nodes, in seeded sequences of cheats and transactions. Each
-// difference must be in the table of docs/differences.md, and each row of it must still be a difference.
+// difference must be in the table of edge-cases.md, and each row of it must still be a difference.
 //
 //   node tests/projects/alone.mjs like/test.mjs
 //
@@ -19,8 +19,8 @@ const SEEDS = process.env.PRALINE_LIKE_SEEDS?.split('..').map(Number);
 const page = (name) => readFileSync(join(root, 'docs', name), 'utf8');
 const METHODS = [...page('rpc.md').matchAll(/^\| `((?:evm|hardhat)_\w+)`/gm)].map(([, method]) => method);
 
-/** The rows of the manual. In `steps`, a method without parameters stands for each of its steps. */
-const KNOWN = [...page('differences.md').matchAll(/^\| (hardhat|anvil|ganache) \| (`.*?) \| (\w+) \|/gm)].flatMap(([, name, cell, aspect]) =>
+/** The rows of the table. In `steps`, a method without parameters stands for each of its steps. */
+const KNOWN = [...page('../tests/projects/like/edge-cases.md').matchAll(/^\| (hardhat|anvil|ganache) \| (`.*?) \| (\w+) \|/gm)].flatMap(([, name, cell, aspect]) =>
   cell.split('; ').map((input) => ({ name, aspect, steps: [...input.matchAll(/`(.*?)`/g)].map(([, step]) => step) })),
 );
 
