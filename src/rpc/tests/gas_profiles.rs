@@ -168,11 +168,11 @@ async fn a_call_tree_has_writes_and_events_in_order_and_a_limit() {
         .collect();
     let expected = json!([
         [0, "call", null],
-        [1, "write slot 0: 9 → 1", null],
+        [1, "write slot 0x0: 0x9 → 0x1", null],
         [1, "call", null],
-        [2, "write slot 0: 1 → 2", true],
+        [2, "write slot 0x0: 0x1 → 0x2", true],
         [1, "event", null],
-        [1, "write slot 0: 1 → 3", null],
+        [1, "write slot 0x0: 0x1 → 0x3", null],
     ]);
     assert_eq!(outline, expected);
 
