@@ -312,8 +312,13 @@ fn check_agreement(rows: &[Row]) -> Result<(), StatusError> {
         }
     }
     let needed = quorum.min(up.len());
+    // After a restart, followers name their former leader until the next election.
+    let has_resigned = |leader: &str| {
+        up.iter()
+            .any(|status| status.node == leader && status.leader.as_deref() != Some(leader))
+    };
     match votes.last_key_value() {
-        Some((_, votes)) if *votes >= needed => Ok(()),
+        Some(((_, leader), votes)) if *votes >= needed && !has_resigned(leader) => Ok(()),
         _ => Err(StatusError::NoLeader),
     }
 }

@@ -23,22 +23,33 @@ fn a_cluster_is_waited_for_while_its_nodes_come() {
     assert!(StartWait::new(start).is_over(up(0), after(2)));
 }
 
+fn row(node: &str, role: &str, leader: Option<&str>) -> Row {
+    let status = json!({
+        "node": node, "role": role, "leader": leader, "term": 1, "commitIndex": 0, "appliedIndex": 0,
+        "head": {"number": 0, "hash": alloy::primitives::B256::ZERO}, "members": [],
+    });
+    Row {
+        name: node.to_owned(),
+        url: String::new(),
+        refuses: false,
+        response: Ok(serde_json::from_value(status).expect("a status")),
+    }
+}
+
 #[test]
 fn only_a_learner_without_a_leader_is_still_joining() {
-    let is_joining = |role: &str, leader: Option<&str>| {
-        let status = json!({
-            "node": "node2", "role": role, "leader": leader, "term": 1, "commitIndex": 0, "appliedIndex": 0,
-            "head": {"number": 0, "hash": alloy::primitives::B256::ZERO}, "members": [],
-        });
-        let row = Row {
-            name: String::new(),
-            url: String::new(),
-            refuses: false,
-            response: Ok(serde_json::from_value(status).expect("a status")),
-        };
-        row.is_joining()
-    };
-    assert!(is_joining(LEARNER, None));
-    assert!(!is_joining(LEARNER, Some("node1")));
-    assert!(!is_joining("follower", None));
+    assert!(row("node2", LEARNER, None).is_joining());
+    assert!(!row("node2", LEARNER, Some("node1")).is_joining());
+    assert!(!row("node2", "follower", None).is_joining());
+}
+
+#[test]
+fn a_leader_that_only_its_followers_remember_does_not_count() {
+    let follower = |node| row(node, "follower", Some("node2"));
+    let verdict = |node2| check_agreement(&[follower("node1"), node2, follower("node3")]);
+    assert_eq!(verdict(row("node2", "leader", Some("node2"))), Ok(()));
+    assert_eq!(
+        verdict(row("node2", "follower", None)),
+        Err(StatusError::NoLeader)
+    );
 }
