@@ -13,8 +13,12 @@ use std::{
 
 /// The memory that a system is taken to have if it does not tell.
 const ASSUMED_BYTES: u64 = 8 << 30;
-/// Named chains get this part of the memory outside the reserve, so that a full budget leaves room for the main chain.
-const CHAINS_SHARE: u64 = 3;
+/// The memory divided by this is for named chains. The rest is for the main chain, the log and the requests.
+const CHAINS_SHARE: u64 = 4;
+/// In a process below [`SMALL_PROCESS_BYTES`], the reserve and the caches take most of the memory. Named chains get only
+/// this share there, so that a full budget leaves room for the main chain.
+const SMALL_CHAINS_SHARE: u64 = 10;
+const SMALL_PROCESS_BYTES: u64 = 1 << 30;
 /// The memory divided by this is for branches, and as much for the snapshots of a chain.
 const BRANCHES_SHARE: u64 = 8;
 /// The memory of a snapshot after which little has changed.
@@ -37,8 +41,12 @@ static LIMIT: LazyLock<u64> = LazyLock::new(|| {
 
 /// Lowers the budgets that a config leaves at their defaults, for a process with this many members.
 pub(super) fn scale_defaults(config: &mut Config, members: usize) {
-    (config.chains.memory_bytes_max)
-        .get_or_insert(MemoryUse::new(0, *LIMIT).usable() / CHAINS_SHARE / members.max(1) as u64);
+    let chains_share = if *LIMIT < SMALL_PROCESS_BYTES {
+        SMALL_CHAINS_SHARE
+    } else {
+        CHAINS_SHARE
+    };
+    (config.chains.memory_bytes_max).get_or_insert(*LIMIT / chains_share / members.max(1) as u64);
     let (share, defaults) = (*LIMIT / BRANCHES_SHARE, praline_rpc::Limits::default());
     if !config.is_written("server", "branch_bytes_max")
         && config.server.branch_bytes_max == defaults.branch_bytes as u64
