@@ -402,7 +402,7 @@ async fn a_cluster_is_upgraded_under_load_and_no_write_is_lost() {
 }
 
 #[tokio::test]
-async fn a_retry_between_two_versions_has_no_second_effect() {
+async fn a_retry_in_a_partly_upgraded_cluster_has_no_second_effect() {
     for old in old_programs() {
         let (mut cluster, from) = old_cluster(&old).await;
         let version = cluster.nodes[0]
