@@ -24,8 +24,7 @@ use std::{fmt::Write as _, net::SocketAddr, path::PathBuf, sync::Arc};
 
 const RULE: &str = "==================";
 /// The line that a binary of the `dev` profile prints.
-const SLOW_BUILD: &str =
-    "This build is for trying Praline. For a fast one, run `cargo install --locked --path .`";
+const SLOW_BUILD: &str = "This build is for trying Praline. For a fast one, run `cargo install --locked --path .` or `scripts/pack.sh --release` in its clone";
 
 /// Where the data is stored.
 #[derive(Clone, Debug, PartialEq, Eq)]

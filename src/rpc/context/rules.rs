@@ -53,10 +53,7 @@ impl Rules {
                     .and_then(|theirs| theirs.get(&key))
                     .filter(|other| **other != own)
                 {
-                    found.push(format!(
-                        "`{key}` is {other} at {}, and {own} here; give all members the same",
-                        peer.name
-                    ));
+                    found.push(difference_text(&key, &peer.name, other, &own));
                 }
             }
         }
@@ -74,5 +71,27 @@ impl Rules {
     /// Describes the differences that the last comparison has found.
     pub(crate) fn differences(&self) -> Vec<String> {
         self.differences.lock().clone()
+    }
+}
+
+/// Describes a key whose value differs at a peer.
+fn difference_text(key: &str, peer: &str, theirs: &str, own: &str) -> String {
+    // Members of all versions send a missing window as "none", which a user would read as keeping no history.
+    let [theirs, own] = [theirs, own].map(|value| match value {
+        "none" if key.ends_with(".keep_history") => "\"all\"",
+        value => value,
+    });
+    format!("`{key}` is {theirs} at {peer}, and {own} here; give all members the same")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn history_without_a_window_is_called_all() {
+        let text = |key| difference_text(key, "node2", "none", "\"7d\"");
+        assert!(text("storage.keep_history").contains("is \"all\" at node2, and \"7d\" here"));
+        assert!(text("server.cheats").contains("is none at node2"));
     }
 }
