@@ -1,11 +1,11 @@
-// The public paths and shapes of `praline_chain` at 8b91eb54. Written by generate.py.
+// The public paths and shapes of `praline_chain` at 3da00ee5. Written by generate.py.
 
 const _: () = {
     use praline_chain::{AdvancedChain, Applied, ApplyError, BlockRules, BuiltBlock, Chain, ChainPoint, CheckpointError,
         CheckpointSummary, DROP_SNAPSHOTS, DevAccountsOnFork, Difference, Divergence, Footprint, Fork, ForkBase,
         ForkChoices, ForkConfig, ForkConfigs, ForkPoint, ForkRecord, Head, LaterCheats, LiveAnswers, LiveError,
         LiveNetwork, Payload, PayloadAttributes, Positions, REORG_DEPTH_MAX, Rejection, RewindError, RulesSource,
-        SNAPSHOTS_MAX, genesis_parts, hardfork_at, node_limits, without_plain_keys};
+        SNAPSHOTS_MAX, SnapshotSizes, genesis_parts, hardfork_at, node_limits, without_plain_keys};
     fields!(Applied: { chain, changes, answers, admitted, skipped });
     variants!(ApplyError: Divergence(_), Store(_), State(_), Refused(_), Import(_), Execution { number, source });
     fields!(BlockRules: { shares_seconds, keeps_zero_base_fee, imports_shared_seconds, .. });
@@ -65,6 +65,7 @@ const _: () = {
         previous }, BadBlock(_), InvalidValue(_), MissingFacts(_), Upstream { reason, keys });
     variants!(RewindError: Rejected(_), Store(_));
     variants!(RulesSource: Flag, Schedule, Header, Config, Newest);
+    items!(SnapshotSizes: after measure);
 };
 const _: () = {
     use praline_chain::accounts::{AccountError, DEFAULT_MNEMONIC, DEFAULT_PATH, DevAccount, GANACHE_MNEMONIC,
@@ -90,7 +91,7 @@ const _: () = {
     use praline_chain::archive::{Archive, ArchiveSnapshot, BRANCH_KEPT_BLOCKS, Batch, Checkpoint, CodeWatcher,
         ContractsChange, Entries, Entry, Horizon, KeyRange, MAX_FLUSH_DELAY, MAX_PENDING_BYTES, MemoryStore, Nest,
         NestedStore, Order, Pruned, REMEMBERED_BYTES_MAX, RememberedSize, Removal, RemovedBlocks, Retention,
-        RevertPoint, StateChanges, Store, StoreError, StoreSnapshot, Table, UnusedCodes, Visit};
+        RevertPoint, SharedRows, StateChanges, Store, StoreError, StoreSnapshot, Table, UnusedCodes, Visit};
     items!(Archive: block_by_number last_version block_by_hash log_index transaction blob_carrier branch pinned
         is_branch branch_bytes recent_state state_at rewind changed_between horizon load watch_codes remembered_size
         remembered_hash remembered_contract remembered_source check_contracts change_contracts sweep swept_snapshot
@@ -225,7 +226,8 @@ const _: () = {
     variants!(Extension: AccountCheats(_), SeparateSnapshots, DropSnapshots { first, last }, SetBlockRules(_), Prune {
         first_block, first_state_block }, Identity(_), Traces(_), Reorg(_), Chaos(_), Contracts(_), Mocks(_),
         PruneTransactions { first_block }, EarlierHashes { first_block, hashes }, FreeCodes(_), Notice(_),
-        KeepOutcomes(_), Catalogue(_), Refresh(_), Policy(_), LoadsKeepSnapshots, RefreshOnward(_); _);
+        KeepOutcomes(_), Catalogue(_), Refresh(_), Policy(_), LoadsKeepSnapshots, RefreshOnward(_), SetHabits(_),
+        SetDefaultGasPrice(_), Intent(_), Memo(_); _);
     variants!(Outcome: Done, Transaction(_), Mined { first, last }, Imported { count, refused }, Snapshot(_), Flag(_),
         Seconds(_), Removed(_), KvPut { index });
     variants!(Permission: Impersonation, Passphrase(_));
@@ -308,7 +310,7 @@ const _: () = {
         { have, want }, InitcodeSize { size, limit }, Other(_));
 };
 const _: () = {
-    use praline_chain::evm::time_limit::{TimeLimit};
+    use praline_chain::evm::time_limit::{CHANGES, TimeLimit};
     items!(TimeLimit<'_>: new within lasting);
 };
 const _: () = {
@@ -478,11 +480,13 @@ const _: () = {
     fields!(Adopted: { values, keys, digest, .. });
     items!(Adopted: of);
     fields!(Declaration: { members, is_added, mentioned, defaults, keys, has_default_mnemonic, .. });
-    items!(Declaration: set_keys);
-    items!(Policy: is_empty is_complete has knows mentioned mention_of values keys declare);
+    items!(Declaration: mark_flag set_keys);
+    items!(Policy: declaration_for lapsed_windows is_left_by_flag is_empty is_complete has knows mentioned mention_of
+        values keys declare);
     variants!(PolicyChange: Declare { config, cluster }, Adopt { settings, replaces, change }, Lifetime { number,
         ttl_ms, is_default, expires_at_ms }, Creator { number, token }; _);
 };
+const _: () = { use praline_chain::policy::history::{is_window, window_of}; };
 const _: () = { use praline_chain::policy::names::{ACCOUNTS, CHAINS_DISK_BYTES_MAX, CHAINS_MAX, CHAIN_BYTES_MAX,
     CHAIN_PREFIX, CHAIN_TTL, KEEP_BLOCKS, KEEP_STATES, KEEP_TRANSACTIONS, MINING_MODE, PRUNE_WAIT, keep_blocks_of}; };
 const _: () = { use praline_chain::policy::spec::{account_changes, addresses, after_reset, follow_building, has_setting,
@@ -569,7 +573,7 @@ const _: () = {
         Bpo3, Bpo4, Bpo5, AmsterdamDraft, Amsterdam);
     items!(Hardfork: ALL name LATEST is_by_time);
     variants!(Instamine: Eager, Strict);
-    fields!(LocalOptions: { shares_seconds, genesis_source, history, measures, .. });
+    fields!(LocalOptions: { shares_seconds, genesis_source, history, measures, habits, chosen_base_fee, .. });
     fields!(Measures: { coverage, include, exclude, gas_report, .. });
     fields!(MiningMode: { automine, interval_ms, instamine });
     variants!(Order: Fees, Fifo);

@@ -1,4 +1,4 @@
-// The public paths and shapes of `praline_net` at 8b91eb54. Written by generate.py.
+// The public paths and shapes of `praline_net` at 3da00ee5. Written by generate.py.
 
 const _: () = {
     use praline_net::{Circuits, Connector, Executor, FileSpool, Listener, LocalPeers, MESSAGE_LIMIT_BYTES, Net,
@@ -44,6 +44,6 @@ const _: () = {
     use praline_net::relay::{CREDIT_BYTES, DATA_BYTES_MAX, RELAY_VERSION, RelayMessage, signed_text};
     variants!(RelayMessage: Register { version, cluster, key }, Challenge(_), Proof(_), Welcome, Refused(_), Open {
         circuit, key }, Data { circuit, bytes }, Credit { circuit, bytes }, Close { circuit });
-    items!(RelayMessage: encode decode);
+    items!(RelayMessage: encode enqueue decode);
 };
 const _: () = { use praline_net::tcp::{Listener, RELAY_MAGIC, RELAY_PREFIX, start, stream}; };

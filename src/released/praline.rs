@@ -1,4 +1,4 @@
-// The public paths and shapes of `praline` at 8b91eb54. Written by generate.py.
+// The public paths and shapes of `praline` at 3da00ee5. Written by generate.py.
 
 const _: () = {
     use praline::{Branch, Builder, Cluster, DevAccount, Error, Node, jsonrpsee};
@@ -10,8 +10,8 @@ const _: () = {
 };
 const _: () = {
     use praline::api::{ChainApiClient, ChainInfo, ChainOptions, ChainTotals, ClusterApiClient, CoverageApiClient,
-        CoverageOptions, CreatedChain, Disk, FunctionGas, GasReportOptions, Head, Identity, Member, MockApiClient,
-        NewMember, Note, Report, Sources, Status};
+        CoverageOptions, CreatedChain, Disk, FunctionGas, GasReportOptions, Head, HistoryWindow, Identity, Member,
+        MockApiClient, NewMember, Note, Report, Sources, Status};
     fields!(ChainInfo: { name, url, chain_id, network, fork_block, block_number, bytes, expires_at, configured, asleep,
         memory_bytes, requests, gas_used, upstream_calls, creator, .. });
     items!(ChainOptions: chain_id block_time ttl);
@@ -23,6 +23,7 @@ const _: () = {
     fields!(FunctionGas: { contract, function, calls, min, median, max, .. });
     items!(GasReportOptions: reset);
     fields!(Head: { number, hash });
+    fields!(HistoryWindow: { setting, keeps, set_by, .. });
     fields!(Identity: { cluster_id, founders, genesis_timestamp, first_rules, config, member_config, settings, .. });
     fields!(Member: { id, name, public_key, role, reachable, peer_address, rpc_address, .. });
     fields!(NewMember: { name, public_key, peer, rpc });
@@ -30,7 +31,7 @@ const _: () = {
     fields!(Report: { applied, unreachable, .. });
     variants!(Sources: Dependencies, Tests, Scripts; _);
     fields!(Status: { node, role, leader, term, commit_index, applied_index, head, members, reason, disk, first_block,
-        branches, snapshots, isolated, warnings, chains, .. });
+        branches, snapshots, isolated, warnings, chains, history, .. });
 };
 const _: () = {
     use praline::browser::{BrowserError, BuiltError, RunBrowser, run_browser};
@@ -330,7 +331,6 @@ const _: () = {
 const _: () = { use praline::types::{ByteBudget, LogIndex, LogPosition, Member, MemberId, MemberStatus, Payload,
     PublicKey, RequestId, Reservation, Role, Term, is_loopback, is_loopback_host, majority, parsed_json_bytes,
     split_address}; };
-const _: () = { use praline::types::failpoint::{Failpoint, is_enabled}; };
-const _: () = { use praline::types::failpoint::{run_with}; };
+const _: () = { use praline::types::failpoint::{Failpoint, is_enabled, run_with}; };
 const _: () = { use praline::types::task::{BlockingRunner, block_in_place, block_in_place_if, panic_message,
     set_blocking_runner, yield_now}; };

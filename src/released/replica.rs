@@ -1,4 +1,4 @@
-// The public paths and shapes of `praline_replica` at 8b91eb54. Written by generate.py.
+// The public paths and shapes of `praline_replica` at 3da00ee5. Written by generate.py.
 
 const _: () = {
     use praline_replica::{Applier, CertificateError, EventHook, EventSink, MINE_COUNT_MAX, MembersChange, Prepared,
@@ -34,7 +34,7 @@ const _: () = {
     }
     provided!(Backend: write_extension write_once cluster_id certificate fetch_facts fork call_upstream set_upstream_url
         add_chaos_url upstream branch_point after_each_event observe ask_observer kept_history peers chains refresh
-        warnings);
+        fork_once refresh_once warnings);
     variants!(ChainEvent: Block(_), Removed(_), Transaction(_), Entry(_), Console(_), Diverged(_), Replaced);
     fields!(ClusterStatus: { node, name, role, votes, leader, term, commit_index, applied_index, blocked, members });
     variants!(ReadError: Unavailable(_));
@@ -102,8 +102,8 @@ const _: () = {
     fields!(ChainSettings: { networks, configured, count_max, bytes_max, idle_ms, ttl_ms });
     fields!(ChainSummary: { listing, chain_id, fork_block, head, bytes, is_configured, is_asleep });
     fields!(ChainTotals: { count, awake, cost, memory_bytes_max, disk_bytes_max, .. });
-    items!(Chains: exists create create_for snapshot load serve open hold find costs totals names summary delete
-        branch_points);
+    items!(Chains: exists create create_for report_watched snapshot load serve open hold find costs totals names summary
+        delete delete_through main branch_points);
     items!(NamedChain: name number is_published replica send_events_to touch count_request);
     fields!(NewChain: { name, recipe, ttl_ms, copied });
 };
@@ -115,7 +115,7 @@ const _: () = {
     }
 };
 const _: () = {
-    use praline_replica::environment::{Environment};
+    use praline_replica::environment::{Environment, MemoryUse};
     impl<Base: Environment> Environment for Stub<Base> {
         fn now_ms(&self) -> u64 { loop {} }
         fn monotonic_ms(&self) -> u64 { loop {} }
@@ -123,7 +123,9 @@ const _: () = {
         fn sleep(&self, _: std::time::Duration) -> futures::future::BoxFuture<'static, ()> { loop {} }
         fn spawn(&self, _: futures::future::BoxFuture<'static, ()>) { loop {} }
     }
-    provided!(Environment: spawn_producer producer_blocks_log yield_to_requests compute);
+    provided!(Environment: spawn_producer producer_blocks_log yield_to_requests memory compute);
+    fields!(MemoryUse: { used, limit, .. });
+    items!(MemoryUse: new usable is_full warning);
 };
 const _: () = {
     use praline_replica::faults::{Control, DEFAULT_LIMIT, EdgeFault, FaultCommand, FaultError, Faults, FaultyTransport,
@@ -193,7 +195,7 @@ const _: () = {
             alloy::primitives::Bytes> { loop {} }
     }
     fields!(Peer: { id, name, responds, is_older, .. });
-    items!(Peers: own applied all isolation has_contact clock_offset_ms listen ask);
+    items!(Peers: own applied all any_before isolation has_contact clock_offset_ms listen ask);
 };
 const _: () = {
     use praline_replica::testing::{Fault, TestCluster, TestEnvironment};
@@ -204,7 +206,7 @@ const _: () = {
     items!(TestEnvironment: new);
 };
 const _: () = {
-    use praline_replica::upstream::{ForkTarget, Portion, Upstream, UpstreamError, with_first_facts};
+    use praline_replica::upstream::{ForkTarget, Portion, Upstream, UpstreamError, Worth, with_first_facts};
     fields!(ForkTarget: { url, block, transaction, network, chain_id, hardfork, gas_limit, keeps_delegations, only_new
         });
     items!(ForkTarget: choices);
@@ -223,7 +225,10 @@ const _: () = {
         fn call(&self, _: praline_chain::ForkPoint, _: String, _: String) -> futures::future::BoxFuture<'_,
             Result<String, praline_replica::upstream::UpstreamError>> { loop {} }
     }
-    provided!(Upstream: uses sends_keys_anywhere has_sourcify ask_sourcify retry_backoff undo_base cached_facts);
+    provided!(Upstream: secret_url providers instance_at uses sends_keys_anywhere has_sourcify ask_sourcify
+        retry_backoff undo_base cached_facts);
     variants!(UpstreamError: NoUrl, Failed(_), Refused { code, message }, RefusedWithData { code, message, data });
     items!(UpstreamError: refusal with_data);
+    variants!(Worth: Final, Doubtful, Refusal; _);
+    items!(Worth: of_result of_error);
 };

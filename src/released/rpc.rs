@@ -1,4 +1,4 @@
-// The public paths and shapes of `praline_rpc` at 8b91eb54. Written by generate.py.
+// The public paths and shapes of `praline_rpc` at 3da00ee5. Written by generate.py.
 
 const _: () = {
     use praline_rpc::{Allowed, Anonymous, CallGas, ClusterIdentity, ContractNames, DiskUsage, EmbeddedRpc, ErrorProfile,
@@ -37,7 +37,8 @@ const _: () = {
     provided!(Narrator: wants_units);
     items!(Notifications: next);
     items!(PageFile: name text);
-    fields!(Persona: { name, programs, version, defaults, has_random_accounts, .. });
+    fields!(Persona: { name, programs, version, defaults, has_random_accounts, starts_like_anvil, build_lines,
+        starts_like_ganache, habits, .. });
     fields!(Print: (_));
     items!(Reports: lcov gas);
     impl<Base: RequestLog> RequestLog for Stub<Base> {

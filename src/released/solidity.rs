@@ -1,4 +1,4 @@
-// The public paths and shapes of `praline_solidity` at 8b91eb54. Written by generate.py.
+// The public paths and shapes of `praline_solidity` at 3da00ee5. Written by generate.py.
 
 const _: () = {
     use praline_solidity::{Accounts, Argument, Artifact, ArtifactError, Artifacts, BranchCoverage, Bundle, Cause,
@@ -38,7 +38,7 @@ const _: () = {
     items!(Directories: new is_project survey list read sources index listed_index find_new);
     fields!(FileCoverage: { path, hash, lines, functions, branches, statements, undecided_statements,
         undecided_branches, .. });
-    items!(FoundryConfig: read read_file problem variable endpoints);
+    items!(FoundryConfig: read read_file env_problem problem variable endpoints);
     fields!(FunctionCoverage: { name, line, hits, .. });
     fields!(Gap: { kind, message, lines, .. });
     variants!(GapKind: UnknownCode, UnfitMap, EditedSource, UnreadableArtifact, NotSolidity, Other; _);
@@ -49,7 +49,7 @@ const _: () = {
     fields!(LineCoverage: { line, hits, .. });
     fields!(Listed: { path, modified_ms, .. });
     fields!(Location: { path, line, excerpt, excerpt_start, .. });
-    items!(Narrative<'_>: new with_units headline failure);
+    items!(Narrative<'_>: row new with_units headline failure);
     fields!(Profile: { gas_used, intrinsic, floor, refund, is_truncated, nodes, .. });
     fields!(ProfileNode: { depth, kind, contract, function, address, selector, declaration, has_failed, count, gas,
         own_gas, .. });
@@ -72,4 +72,14 @@ const _: () = {
     items!(UnknownCode: add merge gap);
     fields!(Unreadable: { path, source, reason, .. });
     variants!(Value: Bool(_), Number(_), Address(_), Bytes(_), Text(_), List(_));
+};
+const _: () = {
+    use praline_solidity::call_tree::{CallTree, Code, Doubt, InternalCall, Row, Slot, Subject, call_tree};
+    fields!(CallTree<'_>: { rows, sources, is_truncated, .. });
+    fields!(Code: { source, lines, executed, .. });
+    variants!(Doubt: Reference, Reshaped, Merged, TooLate; _);
+    fields!(InternalCall<'_>: { contract, name, is_modifier, arguments, results, .. });
+    fields!(Row<'_>: { depth, subject, gas, has_failed, is_undone, line, code, .. });
+    fields!(Slot<'_>: { name, kind, value, .. });
+    variants!(Subject<'_>: Call(_, _), Function(_), Effect(_, _));
 };

@@ -1,4 +1,4 @@
-// The public paths and shapes of `praline_types` at 8b91eb54. Written by generate.py.
+// The public paths and shapes of `praline_types` at 3da00ee5. Written by generate.py.
 
 const _: () = {
     use praline_types::{ByteBudget, LogIndex, LogPosition, Member, MemberId, MemberStatus, Payload, PublicKey,
@@ -17,7 +17,7 @@ const _: () = {
     items!(Role: name);
 };
 const _: () = {
-    use praline_types::failpoint::{ChainFailpoint, Failpoint, is_enabled};
+    use praline_types::failpoint::{ChainFailpoint, Failpoint, is_enabled, run_with};
     variants!(ChainFailpoint: FlushedLate, OpenAfterSnapshot, OpenAfterDeletion; _);
     items!(ChainFailpoint: is_enabled is_enabled);
     variants!(Failpoint: VoteNotSynced, AnsweredBeforeSync, CorruptionTruncated, CheckpointNotFlushed,
@@ -30,7 +30,6 @@ const _: () = {
         ReadServedAtTimeout, HangUpEndsReads, PriceBumpNotRestored, ConfirmationNeedsAllVoters, GapOfRemovalsRefused,
         MiningCompletedEarly, ShorterLogRefused, TransferKeepsPause, WritePanics);
 };
-const _: () = { use praline_types::failpoint::{run_with}; };
 const _: () = { use praline_types::task::{BlockingRunner, block_in_place, block_in_place_if, panic_message,
     set_blocking_runner, yield_now}; };
 const _: () = {
