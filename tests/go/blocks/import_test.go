@@ -152,7 +152,7 @@ func checkTransactions(t *testing.T, judge *geth.Node, blocks types.Blocks, sent
 		newestType = types.BlobTxType
 	}
 	check.Equal(t, len(byType), newestType+1)
-	if failed == 0 || failed > len(mined)*2/3 || *long && len(mined) < 5*len(blocks) {
+	if failed == 0 || failed > len(mined)*2/3 || len(blocks) >= 2_000 && len(mined) < 10_000 {
 		t.Error("the workload is too small, or lacks a mix of successes and failures")
 	}
 }
