@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Checks that this machine has what the tests cannot install themselves, and names everything that is missing.
 #
-#   scripts/prerequisites.sh [rust] [clippy] [node] [python]        by default, all of them
+#   scripts/prerequisites.sh [rust] [clippy] [node] [python] [go] [java]        by default, the first four
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
 code=0
@@ -13,10 +13,10 @@ need() {
     code=1
 }
 
-# Checks that the command $1 has at least the version $2.
+# Checks that the command $1 has at least the version $2. $3 replaces the argument `--version`.
 need_version() {
     local found oldest
-    found=$("$1" --version 2>/dev/null | grep -Eo '[0-9]+\.[0-9]+' | head -1)
+    found=$("$1" "${3:---version}" 2>/dev/null | grep -Eo '[0-9]+(\.[0-9]+|$)' | head -1)
     oldest=$(printf '%s\n' "${found:-0}" "$2" | sort -t. -k1,1n -k2,2n | head -1)
     need "$1 $2 or later, and found ${found:-none}" test "$oldest" = "$2"
 }
@@ -41,6 +41,11 @@ for name; do
     python)
         need_version python3 3.10
         need "Python's venv (on Debian, the package python3-venv)" python3 -c 'import ensurepip, venv'
+        ;;
+    go) need_version go 1.25 version ;;
+    java)
+        need_version javac 17
+        need Maven command -v mvn
         ;;
     *) echo "unknown prerequisite \`$name\`" >&2 && exit 2 ;;
     esac

@@ -2,14 +2,14 @@
 # Runs the tests, in two tiers.
 #
 #   scripts/test.sh                 the short first tier: unit tests, clusters with kills, some simulator seeds, client libraries
-#   scripts/test.sh --all           also the other Rust tests, the lints, the page, tabs, projects, the packages and the upgrade
+#   scripts/test.sh --all           also the other Rust tests, the lints, the page, tabs, projects, Go, Java, the packages and the upgrade
 #   scripts/test.sh --rest          only what --all adds
 #   scripts/test.sh STEP…           these steps, after the builds and installs that they need
 #   scripts/test.sh --only STEP…    these steps alone, with whatever is built and installed; PRALINE names another program
 #
 #   --weekly    adds the steps of the scheduled workflow: the JavaScript tracers, the site, all of coverage's accuracy, three
 #               more topologies for the clients, older Hardhats, the newest clients, the programs for arm64 and Windows under qemu and Wine,
-#               random pauses of nodes, and instruction counts beside the last release
+#               random pauses of nodes, instruction counts beside the last release, long chains for geth to import, and geth's answers
 #   --anvil     adds a run of the clients against anvil, which checks the tests
 #   --list      prints the selected steps instead of running them
 #
@@ -27,11 +27,13 @@ installs='clients-install pip recipes-install npm-install projects-install peers
 builds='tab build old check js-tracer'
 timed='unit kills seeds rust upgrade machines page tabs web3-own arm64 windows pauses instructions'
 shared=('projects-on-one projects-on-three drop-in' clients-on-three clients-on-one clients-on-two-of-three clients-on-anvil npm
+    'go geth-blocks geth-answers' java
     clients-on-branch clients-on-three-in-one offline recipes wheel plugin hardhats newest like measured accuracy month alerts)
 # The step `rust` runs all Rust tests, including these selections, so a new test is always in a tier.
 rust_selections='unit kills seeds'
 first_tier="$rust_selections clients-on-three"
 weekly='js-tracer site accuracy hardhats newest clients-on-one clients-on-two-of-three clients-on-three-in-one offline arm64 windows pauses instructions'
+weekly+=' geth-blocks geth-answers'
 # These run once more after a failure. The client suites on clusters check safety properties throughout, and nextest retries by itself.
 retried='page tabs web3-own projects-on-one drop-in clients-on-one npm recipes wheel plugin hardhats like measured alerts'
 known="$builds $installs $timed ${shared[*]}"
@@ -50,7 +52,7 @@ needs() {
     recipes) echo "$program pip recipes-install" ;;
     unit | seeds | month) echo build ;;
     alerts) echo build promtool ;;
-    wheel) echo "$program" ;;
+    wheel | go | geth-* | java) echo "$program" ;;
     plugin | hardhats | like) echo "$program projects-install peers-install" ;;
     npm) echo tab build npm-install ;;
     projects-on-* | drop-in | accuracy | newest) echo "$program projects-install" ;;
@@ -75,6 +77,8 @@ lacks() {
     alerts) command -v promtool >/dev/null || echo 'promtool, which comes with Prometheus' ;;
     pauses) [[ $(uname) == Linux ]] || echo Linux ;;
     instructions) command -v valgrind >/dev/null || echo valgrind ;;
+    go | geth-*) scripts/prerequisites.sh go 2>/dev/null || echo 'Go 1.25 or later' ;;
+    java) scripts/prerequisites.sh java 2>/dev/null || echo 'JDK 17 or later, and Maven' ;;
     esac
 }
 
@@ -144,6 +148,9 @@ perform() {
     month) scripts/bench.sh --month --short ;;
     npm) node tests/npm/run.mjs ;;
     wheel) tests/python/run.sh ;;
+    go | java) "tests/$1/run.sh" ;;
+    geth-blocks) tests/go/run.sh ./blocks -long ;;
+    geth-answers) tests/go/run.sh ./answers ;;
     arm64) scripts/test_system.sh arm64 ;;
     # With both steps, the two systems also exchange a directory.
     windows) if has "$selected" arm64; then scripts/test_system.sh windows arm64; else scripts/test_system.sh windows; fi ;;

@@ -34,6 +34,8 @@ jobs:
             run: cargo test --locked -p praline-chain -p praline-chain-runs -p praline-rpc --features praline-chain/js-tracer,praline-rpc/js-tracer
           - name: weekly steps
             run: scripts/test.sh js-tracer site accuracy hardhats newest clients-on-one clients-on-two-of-three clients-on-three-in-one
+          - name: geth
+            run: scripts/test.sh geth-blocks geth-answers
           - name: random pauses
             run: scripts/test.sh pauses
           - name: instruction counts
@@ -55,6 +57,11 @@ jobs:
       - uses: actions/setup-node@v6
         with:
           node-version: 20
+      - uses: actions/setup-go@v6
+        if: matrix.name == 'geth'
+        with:
+          go-version: "1.26"
+          cache-dependency-path: tests/go/go.sum
       - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
       - uses: taiki-e/install-action@v2
         with:
