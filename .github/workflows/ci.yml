@@ -48,7 +48,7 @@ jobs:
             target/debug/build
             target/debug/deps
             target/tab
-          key: rust-1.95-${{ hashFiles('Cargo.lock', 'Cargo.toml', 'src/test_features/Cargo.toml') }}
+          key: rust-1.95-${{ hashFiles('Cargo.lock', 'Cargo.toml', 'src/build/test_features/Cargo.toml') }}
       - uses: actions/cache@v5
         with:
           path: |

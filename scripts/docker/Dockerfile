@@ -23,6 +23,7 @@ WORKDIR /praline
 COPY Cargo.toml Cargo.lock LICENSE-* ./
 COPY src src
 COPY benches benches
+COPY tests/released tests/released
 COPY chain-config chain-config
 COPY scripts scripts
 ARG TARGETARCH

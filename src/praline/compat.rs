@@ -1,7 +1,7 @@
 //! The paths that version 0.2.0 offers through `praline::chain`, `praline::rpc` and the like, by name.
 //!
 //! *Invariant.* This list neither grows nor shrinks. So a new `pub` item of a member is no API of `praline`, and a
-//! moved one keeps its path. `src/released` checks the paths and the shapes of their types.
+//! moved one keeps its path. `tests/released` checks the paths and the shapes of their types.
 
 #![allow(missing_docs)]
 

@@ -15,7 +15,7 @@ fn builds(arguments: &[&str]) -> BTreeSet<String> {
             "--format={p} {f}",
         ])
         .args(arguments)
-        .current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../.."))
+        .current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/../../.."))
         .output()
         .unwrap();
     assert!(
@@ -35,7 +35,7 @@ fn the_tests_reuse_the_build_of_cargo_run() {
     let rebuilt = &builds(&["--edges=no-dev"]) - &builds(&["--workspace"]);
     assert!(
         rebuilt.is_empty(),
-        "src/one_build/Cargo.toml lacks features of {rebuilt:#?}"
+        "src/build/one_build/Cargo.toml lacks features of {rebuilt:#?}"
     );
 }
 
@@ -45,7 +45,7 @@ fn the_tests_of_one_member_reuse_the_libraries_of_the_workspace() {
     rebuilt = &rebuilt - &builds(&["--workspace", "--depth=0"]);
     assert!(
         rebuilt.is_empty(),
-        "src/test_features/Cargo.toml lacks {rebuilt:#?}"
+        "src/build/test_features/Cargo.toml lacks {rebuilt:#?}"
     );
 }
 
