@@ -24,6 +24,7 @@ pub(crate) mod quota;
 pub(crate) mod report;
 pub(crate) mod rules;
 pub(crate) mod session;
+pub(crate) mod steps;
 pub(crate) mod traces;
 pub(crate) mod work;
 mod writes;

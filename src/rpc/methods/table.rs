@@ -269,6 +269,13 @@ impl Method {
 }
 
 impl Method {
+    /// Returns whether the method changes a chain or its cluster through the log.
+    pub(crate) fn writes(&self) -> bool {
+        self.concurrency != Concurrency::Reads
+            && !self.is_unreplicated
+            && !matches!(self.access, Access::Read | Access::Names)
+    }
+
     /// Returns whether a repetition needs the first result from the log. That of a transaction or of an account cheat
     /// follows from the outcome of its write, and a filter keeps its own last delivery.
     pub(crate) fn keeps_result(&self) -> bool {

@@ -18,6 +18,7 @@ mod loaded;
 mod method_table;
 mod mocks;
 mod other_servers;
+mod pairs;
 mod predictions;
 mod profiles;
 mod reads;
