@@ -1,5 +1,6 @@
 //! Implements [`Backend`] for a running member: its reads, writes and status.
 
+mod fallback;
 pub(crate) mod interface;
 mod policy;
 
@@ -12,7 +13,7 @@ use crate::{
     },
     chains::Chains,
     config::Reads,
-    log::LogStatus,
+    log::{LogStatus, versions},
     peers::Peers,
     read_index::unavailable,
     shared::EventHook,
@@ -25,7 +26,7 @@ use praline_chain::{
     Chain,
     archive::Archive,
     block::BlockRecord,
-    command::{Command, Extension, Outcome, Write},
+    command::{Command, Extension, Intent, Outcome, Write},
     facts::FactKey,
     refresh::RefreshReport,
 };
@@ -33,7 +34,7 @@ use praline_consensus::{MemberChange, Membership, MembershipError};
 use praline_types::{Member, MemberId, MemberStatus, RequestId, Role};
 use std::{
     collections::BTreeMap,
-    sync::{Arc, Weak},
+    sync::{Arc, Weak, atomic::Ordering},
     time::Duration,
 };
 
@@ -42,10 +43,41 @@ const CONFIRMED_WITHIN: Duration = Duration::from_secs(1);
 
 impl Replica {
     /// Commits a client's command, and waits for what its blocks have made due.
-    async fn commit(&self, command: Command) -> Result<Outcome, WriteError> {
-        let outcome = self.0.router.write(command).await?;
+    async fn commit(
+        &self,
+        command: Command,
+        request: Option<RequestId>,
+    ) -> Result<Outcome, WriteError> {
+        if let Command::Extension(Extension::Intent(_) | Extension::Ruled(_)) = command {
+            let outdated = versions::outdated(&*self.0.log, &command).await;
+            if !outdated.is_empty() {
+                let names: Vec<_> = outdated
+                    .into_iter()
+                    .map(|id| self.0.members.name(id))
+                    .collect();
+                return Box::pin(fallback::write_steps(self, command, request, &names)).await;
+            }
+        }
+        let outcome = match request {
+            Some(request) => Box::pin(self.0.router.write_once(command, request)).await?,
+            None => self.0.router.write(command).await?,
+        };
         self.0.router.after_chaos().await;
         Ok(outcome)
+    }
+
+    /// Has the configured habits logged before this member's first answer, so that the pending
+    /// block already follows them. If that fails, the leader logs them before its next block.
+    async fn adopt_habits(&self) {
+        let shared = &self.0.shared;
+        if shared.has_answered.load(Ordering::Relaxed) || self.0.log.view().leader.is_none() {
+            return;
+        }
+        if shared.head().unlogged_habits(&[]).is_some() {
+            let intent = Extension::Intent(Intent::AdoptHabits);
+            let _ = Box::pin(self.0.router.write(intent.into())).await;
+        }
+        shared.has_answered.store(true, Ordering::Relaxed);
     }
 
     /// Returns why writes cannot succeed at the moment.
@@ -118,11 +150,11 @@ impl Replica {
 
 impl Backend for Replica {
     fn write(&self, write: Write) -> BoxFuture<'_, Result<Outcome, WriteError>> {
-        Box::pin(self.commit(write.into()))
+        Box::pin(self.commit(write.into(), None))
     }
 
     fn write_extension(&self, extension: Extension) -> BoxFuture<'_, Result<Outcome, WriteError>> {
-        Box::pin(self.commit(Command::Extension(extension)))
+        Box::pin(self.commit(Command::Extension(extension), None))
     }
 
     fn write_once(
@@ -130,11 +162,7 @@ impl Backend for Replica {
         command: Command,
         request: RequestId,
     ) -> BoxFuture<'_, Result<Outcome, WriteError>> {
-        Box::pin(async move {
-            let outcome = self.0.router.write_once(command, request).await?;
-            self.0.router.after_chaos().await;
-            Ok(outcome)
-        })
+        Box::pin(self.commit(command, Some(request)))
     }
 
     fn peers(&self) -> Option<Peers> {
@@ -180,6 +208,7 @@ impl Backend for Replica {
                 self.0.read_index.wait().await?;
                 self.0.router.after_chaos().await;
             }
+            self.adopt_habits().await;
             let shared = &self.0.shared;
             if shared.is_named && shared.outage().is_some() {
                 return Err(unavailable(&*self.0.log, shared, false).into());

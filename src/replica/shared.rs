@@ -95,6 +95,8 @@ pub(super) struct Shared {
     pub(super) chains: Option<Arc<ChainSet>>,
     /// Whether this is a named chain. Its outage is its end in this member's memory.
     pub(super) is_named: bool,
+    /// Whether this member has answered a read of the chain.
+    pub(crate) has_answered: AtomicBool,
     /// Whether it is a named chain that was deleted, so that none of its pending writes can happen.
     pub(super) is_deleted: AtomicBool,
     /// The member's clock, if this is a named chain.
@@ -159,6 +161,7 @@ impl Shared {
             branch: None,
             chains: None,
             is_named: false,
+            has_answered: AtomicBool::new(false),
             is_deleted: AtomicBool::new(false),
             clock: None,
             passed_on: AtomicU64::new(0),
@@ -316,4 +319,12 @@ impl Shared {
         queue.drain(..place);
         queue.pop_front()
     }
+}
+
+/// Returns whether a transaction is in a block of an applied chain.
+pub(crate) fn is_mined(chain: Arc<Chain>, archive: &Arc<Archive>, hash: B256) -> bool {
+    matches!(
+        praline_chain::view::View::new(chain, Arc::clone(archive), 0).transaction(hash),
+        Ok(Some(_))
+    )
 }

@@ -3,6 +3,7 @@
 //! ```text
 //! server/     sockets, HTTP, WebSocket, IPC (feature `server`)
 //! endpoint/   a URL's target: a chain and its layers; dispatch, branches, chaos URLs
+//! adapters/   the parameters, results and errors of anvil, ganache and Hardhat
 //! methods/    tables of names and functions, by namespace; forwarding on a fork
 //! context/    the node, a chain's context, a call and its caller; filters, subscriptions, printing
 //! protocol/   envelopes, parameters, formats, error codes, limits
@@ -18,6 +19,7 @@
 // Some parts are used by the server only.
 #![cfg_attr(not(feature = "server"), allow(dead_code))]
 
+mod adapters;
 mod context;
 mod endpoint;
 #[cfg(any(test, feature = "fuzzing"))]
@@ -31,6 +33,7 @@ mod testing;
 #[cfg(test)]
 mod tests;
 
+pub use adapters::persona::Persona;
 pub use context::{
     access::Anonymous,
     host::Host,
@@ -51,7 +54,7 @@ pub use fuzz::body as fuzz_body;
 pub use praline_solidity::ContractNames;
 pub use protocol::{
     error::{ErrorProfile, Failures, UNAUTHORIZED},
-    like::{Like, Persona},
+    like::Like,
     limits::{CallGas, Limits},
 };
 #[cfg(feature = "server")]

@@ -37,11 +37,14 @@ pub trait Backend: Send + Sync + fmt::Debug + 'static {
     /// without this method, the writes of [`Command::downgrade`] replace it.
     fn write_extension(&self, extension: Extension) -> BoxFuture<'_, Result<Outcome, WriteError>> {
         Box::pin(async move {
-            if let Extension::Intent(intent) = extension {
-                return match intent.resolve(&*self.read().await?, None)? {
-                    Some(write) => self.write(write).await,
-                    None => Ok(Outcome::Done),
-                };
+            if let Extension::Intent(_) | Extension::Ruled(_) = extension {
+                return super::fallback::write_steps(
+                    self,
+                    extension.into(),
+                    None,
+                    &[self.status().name],
+                )
+                .await;
             }
             let command = Command::Extension(extension);
             let refused = || command.requirement().rejection(&[self.status().name]);

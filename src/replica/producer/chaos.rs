@@ -6,14 +6,14 @@
 mod owners;
 
 use super::{
-    BATCH_BYTES, Producer, Submission, Submitted, refuse_unproposed,
-    transactions::{Accepted, admit},
+    BATCH_BYTES, Producer, Submission, Submitted, admission::admit, refuse_unproposed,
+    transactions::Accepted,
 };
 use futures::FutureExt as _;
 use praline_chain::{
     Chain, Rejection, RewindError,
     chaos::{ChaosStep, Due, Refusal, Reorg, UrlId},
-    command::{Answer, Body, Command, Extension, Outcome, Write},
+    command::{Answer, Body, Command, Extension, Outcome, Rule, SendRule, Write},
     facts::FactKey,
     pool::{Delayed, Pool},
 };
@@ -150,8 +150,8 @@ impl Producer {
             let (url, hash) = (delayed.url, *delayed.transaction.hash());
             bytes += delayed.transaction.size();
             let write = Write::Transaction(delayed.transaction);
-            match admit(chain, &mut pool, Some(&write), now_ms, &self.limits) {
-                Ok((transaction, _)) => admitted.push(transaction),
+            match admit(chain, &mut pool, Some(&write), &[], now_ms, &self.limits) {
+                Ok(transaction) => admitted.push(transaction),
                 Err(rejection) => {
                     let reason = rejection.to_string();
                     refused.push(Refusal { url, hash, reason });
@@ -187,8 +187,11 @@ impl Producer {
             return refuse_unproposed(vec![submission.reply]);
         };
         let (mut pool, now_ms) = (chain.pool().clone(), self.environment.now_ms());
-        let admitted = admit(chain, &mut pool, Some(write), now_ms, &self.limits)
-            .and_then(|(transaction, _)| pool.check_delay(&transaction).map(|()| transaction));
+        // The rules are gone when the transaction is released, so it must outbid as the pool asks.
+        let mut rules = submission.command.rules().to_vec();
+        rules.retain(|rule| *rule != Rule::Send(SendRule::BidsByFeeCap));
+        let admitted = admit(chain, &mut pool, Some(write), &rules, now_ms, &self.limits)
+            .and_then(|transaction| pool.check_delay(&transaction).map(|()| transaction));
         let transaction = match admitted {
             Ok(transaction) => transaction,
             Err(rejection) => return submission.reply.send(Submitted::Rejected(rejection)),

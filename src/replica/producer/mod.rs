@@ -5,6 +5,7 @@
 //! proposed in the order of their execution on the tip. The tip restarts from the applied chain with a new leadership,
 //! and whenever no entry is in flight.
 
+mod admission;
 mod branch;
 mod chaos;
 mod cheats;
@@ -20,6 +21,7 @@ mod rewind;
 mod room;
 mod rules;
 mod start;
+mod steps;
 mod submission;
 mod tip;
 mod transactions;
@@ -335,7 +337,8 @@ impl Producer {
             };
             match submission.command.as_write() {
                 Some(Write::Transaction(_) | Write::Unsigned(_) | Write::Permitted { .. })
-                    if !self.panics.is_suspect(&submission.request) =>
+                    if !self.panics.is_suspect(&submission.request)
+                        && !submission.command.has_steps() =>
                 {
                     group.push(submission);
                 }
@@ -355,14 +358,20 @@ impl Producer {
     }
 
     /// Processes a write by itself.
-    async fn process_single(&mut self, mut submission: Submission) {
-        if let Command::Extension(Extension::Intent(intent)) = *submission.command
-            && let Some(chain) = self.tip_chain()
-            && let Ok(Some(write)) = intent.resolve(chain, Some(submission.request))
-        {
-            submission.command = Arc::new(write.into());
+    async fn process_single(&mut self, submission: Submission) {
+        if submission.command.has_steps() {
+            Box::pin(self.take_steps(submission)).await;
+        } else {
+            self.process_plain(submission).await;
         }
-        let command = Arc::clone(&submission.command);
+    }
+
+    /// Processes a write that has no steps.
+    async fn process_plain(&mut self, submission: Submission) {
+        let command = match &*submission.command {
+            Command::Extension(Extension::Ruled(ruled)) => Arc::new(ruled.plain()),
+            _ => Arc::clone(&submission.command),
+        };
         if let Err(rejection) = self.check_first_data(&submission) {
             return submission.reply.send(Submitted::Rejected(rejection));
         }

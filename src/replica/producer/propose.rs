@@ -78,8 +78,6 @@ impl Producer {
         }];
         let (answers, extension) = match extension {
             Extension::Memo(memo) => (praline_chain::memo::answers(submission.request, memo), None),
-            // An intent only gets here if the chain already fulfils it.
-            Extension::Intent(_) => (answers, None),
             _ => (answers, Some(extension.clone())),
         };
         let body = Body::Admit(Vec::new());
@@ -92,12 +90,13 @@ impl Producer {
 
     pub(super) async fn propose_envelope(
         &mut self,
-        answers: Vec<Answer>,
+        mut answers: Vec<Answer>,
         body: Body,
         extension: Option<Extension>,
         built: Vec<praline_chain::BuiltBlock>,
         replies: Vec<Reply>,
     ) {
+        take_decided_outcome(&mut answers, &replies);
         let is_push = matches!(body, Body::KvPut { .. });
         let share = self.wait_for_room(&body, &built).await;
         let continues =
@@ -262,5 +261,14 @@ fn respond_to_all(replies: Vec<Reply>, result: &Result<(), ProposeError>) {
         };
         // The forwarding node may have disconnected. It sends the same request id again.
         reply.send(response);
+    }
+}
+
+/// Answers a write with the outcome that one of its rules has decided, if there is one.
+fn take_decided_outcome(answers: &mut [Answer], replies: &[Reply]) {
+    if let ([answer], [reply]) = (answers, replies)
+        && reply.outcome.is_some()
+    {
+        answer.outcome.clone_from(&reply.outcome);
     }
 }

@@ -1,7 +1,7 @@
 //! Reverts and replaces blocks, and loads dumps. These writes need the chain's history, so all entries in flight must
 //! be applied first.
 
-use super::{Producer, Reply, Submission, Submitted, refuse_unproposed, transactions::sign};
+use super::{Producer, Reply, Submission, Submitted, admission::sign, refuse_unproposed};
 use crate::{
     log::versions,
     router::prepare::{Estimator, estimate, sender_of},
@@ -13,7 +13,7 @@ use praline_chain::{
     block::ProposedBlock,
     cancel::CancelFlag,
     command::{Answer, Body, Cheat, Command, Extension, Outcome, ReorgTransaction},
-    evm::time_limit::TimeLimit,
+    evm::{call::Precision, time_limit::TimeLimit},
     history::History,
     load::LoadPart,
     pending::PendingBlock,
@@ -373,8 +373,7 @@ fn signed(
             ReorgTransaction::Signed(signed) => Arc::clone(signed),
             ReorgTransaction::Unsigned(request) => {
                 let request = completed(branch, request, (now_ms, cancel))?;
-                let forks = branch.next_rules(branch.next_timestamp(now_ms));
-                Arc::new(sign(branch, &pool, &request, None, forks.fork, now_ms)?)
+                Arc::new(sign(branch, &pool, &request, None, &[], now_ms)?)
             }
         };
         pool.insert(Arc::clone(&signed), branch.nonce(signed.sender)?)?;
@@ -393,7 +392,17 @@ fn completed(
     request.from = Some(sender_of(branch, &request, None, now_ms)?);
     if request.gas.is_none() {
         let pending = &PendingBlock::default();
-        let estimated = estimate(branch, &request, now_ms, Estimator { pending, cancel });
+        let estimated = estimate(
+            branch,
+            &request,
+            now_ms,
+            Precision::Tolerant,
+            Estimator {
+                pending,
+                cancel,
+                rules: &[],
+            },
+        );
         let whole_block = branch.usable_gas_limit(branch.settings().block_gas_limit);
         request.gas = Some(estimated.unwrap_or(whole_block));
     }

@@ -5,68 +5,8 @@
 use super::Producer;
 use praline_chain::{
     Rejection,
-    archive::ContractsChange,
-    catalogue::CatalogueChange,
-    chaos::ChaosStep,
-    command::{Cheat, Command, Extension, Intent, Write},
+    command::{Command, Growth},
 };
-
-/// Returns whether a command removes something, or only completes such a call, so that even a full chain accepts it.
-fn frees_room(command: &Command) -> bool {
-    matches!(
-        command,
-        Command::Extension(
-            Extension::DropSnapshots { .. }
-                | Extension::Intent(Intent::SetHead(_))
-                | Extension::Memo(_)
-        ) | Command::Write(Write::Cheat(
-            Cheat::Revert { .. }
-                | Cheat::Rollback { .. }
-                | Cheat::Reset
-                | Cheat::DropTransaction { .. }
-                | Cheat::DropTransactionsOf { .. }
-                | Cheat::DropAllTransactions
-        ))
-    )
-}
-
-/// Returns whether a client's command adds data. Settings add none, and the reads of a fork need its facts.
-fn adds_data(command: &Command) -> bool {
-    match command {
-        Command::Write(Write::Cheat(cheat)) => matches!(
-            cheat,
-            Cheat::Snapshot
-                | Cheat::FurtherSnapshot
-                | Cheat::SetBalance { .. }
-                | Cheat::AddBalance { .. }
-                | Cheat::SetCode { .. }
-                | Cheat::SetNonce { .. }
-                | Cheat::SetStorageAt { .. }
-        ),
-        Command::Write(write) => !matches!(
-            write,
-            Write::Fork { .. }
-                | Write::Facts(_)
-                | Write::Replay
-                | Write::Start(_)
-                | Write::LoadFirst { .. }
-                | Write::Token(_)
-        ),
-        Command::Extension(Extension::Catalogue(change)) => {
-            matches!(**change, CatalogueChange::Create { .. })
-        }
-        Command::Extension(Extension::Contracts(change)) => {
-            matches!(**change, ContractsChange::Remember { .. })
-        }
-        Command::Extension(extension) => matches!(
-            extension,
-            Extension::AccountCheats(_)
-                | Extension::Mocks(_)
-                | Extension::Intent(_)
-                | Extension::Chaos(ChaosStep::Send { .. })
-        ),
-    }
-}
 
 impl Producer {
     /// Checks that the chain may get another block.
@@ -76,11 +16,11 @@ impl Producer {
     }
 
     pub(super) fn check_room_for(&self, command: &Command) -> Result<(), Rejection> {
-        if frees_room(command) {
+        if command.growth() == Growth::Frees {
             return Ok(());
         }
         self.log.check_room_for(command)?;
-        if adds_data(command) {
+        if command.growth() == Growth::Adds {
             self.check_memory()
         } else {
             Ok(())

@@ -1,20 +1,16 @@
 //! Adds transactions to the pool, or mines them at once.
 
-use super::{BATCH_BYTES, Producer, Reply, Submission, Submitted, mine::unbuildable};
-use crate::router::prepare::sender_of;
-use alloy::{consensus::Transaction as _, primitives::B256, rpc::types::TransactionRequest};
+use super::{
+    BATCH_BYTES, Producer, Reply, Submission, Submitted, admission::admit, mine::unbuildable,
+};
+use alloy::{consensus::Transaction as _, primitives::B256};
 use praline_chain::{
     BuiltBlock, Chain, Rejection,
-    accounts::impersonate,
-    command::{Answer, Body, Cheat, Outcome, Permission, SHORT_GAS, Write},
+    command::{Answer, Body, Cheat, Extension, Outcome, SHORT_GAS, Write},
     evm::execute::ExecutionError,
-    pool::{Pool, validate},
-    spec::{Hardfork, Instamine},
-    state::StateRead,
-    transaction::{
-        SignedTransaction,
-        fill::{Defaults, fill_with},
-    },
+    pool::Pool,
+    spec::Instamine,
+    transaction::SignedTransaction,
 };
 use praline_types::task::block_in_place_if;
 use std::{collections::HashMap, sync::Arc};
@@ -25,32 +21,35 @@ pub(super) type Accepted = HashMap<B256, (Arc<SignedTransaction>, Submission)>;
 impl Producer {
     /// Processes a group of transactions in order. With automine they are mined at once, and the rest goes into the
     /// pool.
-    pub(super) async fn transactions(&mut self, group: Vec<Submission>) {
-        if group.is_empty() {
-            return;
+    pub(super) async fn transactions(&mut self, mut group: Vec<Submission>) {
+        while !group.is_empty() {
+            group = self.transactions_until_rival(group).await;
         }
+    }
+
+    /// Processes transactions up to the first one that has the nonce of another of the group, and
+    /// returns the rest. What happens to that one depends on whether the other one is mined.
+    async fn transactions_until_rival(&mut self, group: Vec<Submission>) -> Vec<Submission> {
         self.adopt_block_rules(&[]).await;
         let Some(chain) = self.tip_chain().cloned() else {
-            return;
+            return Vec::new();
         };
         // The pool as it will be. The chain itself changes by entries only.
         let mut pool = chain.pool().clone();
         let mut accepted = Accepted::new();
         let mut order = Vec::new();
         let now_ms = self.environment.now_ms();
-        for submission in group {
+        let mut group = group.into_iter().peekable();
+        while let Some(submission) = group.next_if(|next| !has_rival(next, &pool, &accepted)) {
             match admit(
                 &chain,
                 &mut pool,
                 submission.command.as_write(),
+                submission.command.rules(),
                 now_ms,
                 &self.limits,
             ) {
-                Ok((transaction, replaced)) => {
-                    if let Some((_, loser)) = replaced.and_then(|hash| accepted.remove(&hash)) {
-                        self.refused
-                            .push((loser.reply, Rejection::ReplacementUnderpriced));
-                    }
+                Ok(transaction) => {
                     order.push(*transaction.hash());
                     accepted.insert(*transaction.hash(), (transaction, submission));
                 }
@@ -63,6 +62,7 @@ impl Producer {
         }
         self.process_accepted(&chain, pool, &order, accepted).await;
         self.send_refusals();
+        group.collect()
     }
 
     /// Mines accepted transactions, or adds them to the pool.
@@ -306,10 +306,35 @@ impl Producer {
                 replies.push(reply);
                 transactions.push(transaction);
             }
-            self.propose(answers, Body::Admit(transactions), Vec::new(), replies)
-                .await;
+            // Members repeat the pool's check of replacements, which a rule may have waived.
+            let is_waived = self
+                .tip_chain()
+                .is_some_and(|chain| transactions.iter().any(|new| chain.pool().is_underbid(new)));
+            let extension =
+                is_waived.then(|| Extension::Replacements(std::mem::take(&mut transactions)));
+            self.propose_envelope(
+                answers,
+                Body::Admit(transactions),
+                extension,
+                Vec::new(),
+                replies,
+            )
+            .await;
         }
     }
+}
+
+/// Returns whether an accepted transaction has the sender and the nonce of a request.
+fn has_rival(submission: &Submission, pool: &Pool, accepted: &Accepted) -> bool {
+    let place = match submission.command.as_write() {
+        Some(Write::Transaction(signed)) => Some((signed.sender, signed.nonce())),
+        Some(Write::Unsigned(request) | Write::Permitted { request, .. }) => {
+            request.from.zip(request.nonce)
+        }
+        _ => None,
+    };
+    let rival = place.and_then(|(sender, nonce)| pool.by_nonce(sender, nonce));
+    rival.is_some_and(|rival| accepted.contains_key(rival.hash()))
 }
 
 /// Removes the transactions whose clients have an error, which says that they did not happen.
@@ -346,92 +371,4 @@ fn acknowledged(submission: Submission, transaction: &SignedTransaction) -> (Ans
         complete: true,
     };
     (answer, submission.reply)
-}
-
-/// Checks a transaction and adds it to `pool`. Returns the transaction that it replaced.
-pub(super) fn admit(
-    chain: &Chain,
-    pool: &mut Pool,
-    write: Option<&Write>,
-    now_ms: u64,
-    limits: &praline_chain::limits::NodeLimits,
-) -> Result<(Arc<SignedTransaction>, Option<B256>), Rejection> {
-    let forks = chain.next_rules(chain.next_timestamp(now_ms));
-    let signed = |request, permission| -> Result<_, Rejection> {
-        let signed = sign(chain, pool, request, permission, forks.fork, now_ms)?;
-        Ok((Arc::new(signed), permission))
-    };
-    let (transaction, permission) = match write {
-        Some(Write::Transaction(transaction)) => (transaction.clone(), None),
-        Some(Write::Unsigned(request)) => signed(request, None)?,
-        Some(Write::Permitted {
-            request,
-            permission,
-        }) => signed(request, Some(*permission))?,
-        _ => {
-            return Err(Rejection::InvalidTransaction(
-                "not a transaction".to_owned(),
-            ));
-        }
-    };
-    let transaction = chain.for_pool(transaction, pool)?;
-    let settings = chain.settings();
-    let rules = validate::Rules {
-        spec: chain.spec(),
-        forks,
-        chain_id: settings.chain_id,
-        block_gas_limit: settings.block_gas_limit,
-        min_gas_price: chain.min_pool_price(),
-    };
-    validate::stateless(&transaction, &rules)?;
-    let account = chain.state().account(transaction.sender)?;
-    validate::against_nonce(&transaction, account.as_ref())?;
-    if chain.spec().dev.pool_balance_checks {
-        validate::funds(&transaction, account.as_ref())?;
-    }
-    let may_have_code = chain.habits().senders_may_have_code
-        || permission == Some(Permission::Impersonation)
-        || settings.is_impersonated(&transaction.sender)
-        || transaction.is_deposit();
-    if !may_have_code && validate::sender_has_code(chain.state(), account.as_ref())? {
-        return Err(Rejection::SenderNotEoa(transaction.sender));
-    }
-    if settings.automine {
-        chain.mining_timestamp(now_ms)?;
-        chain.check_automine_fees(&transaction, now_ms)?;
-    }
-    let nonce = account.map_or(0, |account| account.nonce);
-    let waiting = pool.by_nonce(transaction.sender, transaction.nonce());
-    validate::against_waiting(&transaction, waiting.map(|waiting| &**waiting))?;
-    pool.check_room(&transaction, limits)?;
-    let replaced = pool.insert(transaction.clone(), nonce)?;
-    Ok((transaction, replaced))
-}
-
-/// Assigns the nonce and signs with the sender's key. An impersonated sender needs no key.
-pub(super) fn sign(
-    chain: &Chain,
-    pool: &Pool,
-    request: &TransactionRequest,
-    permission: Option<Permission>,
-    fork: Hardfork,
-    now_ms: u64,
-) -> Result<SignedTransaction, Rejection> {
-    let sender = sender_of(chain, request, permission, now_ms)?;
-    let defaults = Defaults {
-        chain_id: chain.settings().chain_id,
-        nonce: pool.free_nonce(sender, chain.nonce(sender)?),
-        gas: chain.usable_gas_limit(chain.settings().block_gas_limit),
-        base_fee: chain.next_base_fee(),
-        tip: chain.suggested_tip(),
-        blob_base_fee: chain.next_blob_base_fee().unwrap_or_default(),
-        fork,
-    };
-    let transaction = fill_with(request.clone(), &defaults, chain.habits())?;
-    match chain.signing_key(sender, permission, now_ms) {
-        Some(account) => account
-            .sign_transaction(transaction)
-            .map_err(|error| Rejection::InvalidTransaction(error.to_string())),
-        None => Ok(impersonate(transaction, sender)),
-    }
 }

@@ -3,10 +3,7 @@
 use super::Router;
 use crate::api::WriteError;
 use futures::future::select;
-use praline_chain::{
-    chaos::ChaosStep,
-    command::{Command, Extension},
-};
+use praline_chain::command::{Command, Extension};
 use praline_consensus::Progress;
 use praline_types::LogIndex;
 use std::time::Duration;
@@ -37,20 +34,5 @@ impl Router {
             // The work may be done meanwhile. If not, the next failure gives it up.
             let _ = self.write(Command::Extension(Extension::Chaos(step))).await;
         }
-    }
-
-    /// Prepares a command for the leader. A delayed transaction is prepared like any other.
-    pub(super) async fn prepared_command(&self, command: &Command) -> Result<Command, WriteError> {
-        Ok(match command {
-            Command::Write(write) => Command::Write(self.prepared(write).await?),
-            Command::Extension(Extension::Chaos(ChaosStep::Send { url, write, blocks })) => {
-                Command::Extension(Extension::Chaos(ChaosStep::Send {
-                    url: *url,
-                    write: Box::new(self.prepared(write).await?),
-                    blocks: *blocks,
-                }))
-            }
-            Command::Extension(_) => command.clone(),
-        })
     }
 }

@@ -138,19 +138,7 @@ impl Router {
         request: Option<RequestId>,
         note: &str,
     ) -> Result<Outcome, WriteError> {
-        let commands = match command {
-            // An older leader cannot compute the write, so this node does.
-            Command::Extension(Extension::Intent(intent))
-                if !versions::outdated(&*self.log, &command).await.is_empty() =>
-            {
-                self.caught_up().await?;
-                match intent.resolve(&self.shared.head(), request)? {
-                    Some(write) => self.readable(write.into()).await?,
-                    None => Vec::new(),
-                }
-            }
-            command => self.readable(command).await?,
-        };
+        let commands = self.readable(command).await?;
         let mut outcome = Outcome::Done;
         for (index, command) in commands.iter().enumerate() {
             let id = match request {
@@ -181,11 +169,12 @@ impl Router {
         let limit = self.limits.fork_facts;
         let mut speculation = Speculation::new(limit.value);
         // These name their keys without an execution, so none is a guess.
-        let is_exact = matches!(
-            command,
-            Command::Write(Write::Load(_) | Write::LoadFirst { .. })
-                | Command::Extension(Extension::AccountCheats(_))
-        );
+        let is_exact = (command.has_steps() && command.as_write().is_none())
+            || matches!(
+                command,
+                Command::Write(Write::Load(_) | Write::LoadFirst { .. })
+                    | Command::Extension(Extension::AccountCheats(_))
+            );
         loop {
             let keys = match self.attempt(&attempts, command).await {
                 Err(WriteError::Rejected(Rejection::MissingFacts(keys))) => keys,
@@ -215,7 +204,13 @@ impl Router {
 
     /// Returns whether a part of a write is in the chain.
     fn has_begun(&self, request: &RequestId) -> bool {
-        self.shared.head().sessions().get(request).is_some()
+        let (head, first_step) = (
+            self.shared.head(),
+            praline_chain::memo::part_of(*request, 0),
+        );
+        [request, &first_step]
+            .iter()
+            .any(|id| head.sessions().get(id).is_some())
     }
 
     fn unknown_outcome(&self) -> WriteError {

@@ -14,8 +14,8 @@ use futures::{
 use praline_chain::{
     Chain, Rejection,
     cancel::{CancelFlag, NEVER_CANCELLED},
-    command::{Permission, Write},
-    evm::call::{CallContext, CallError, estimate_gas},
+    command::{Command, Permission, Rule, Write},
+    evm::call::{CallContext, CallError, Precision, default_gas, estimate_gas_to},
     facts::MissingFacts,
     pending::PendingBlock,
     pool::validate::{self, Rules},
@@ -32,6 +32,8 @@ pub(crate) struct Estimator<'a> {
     pub(crate) pending: &'a PendingBlock,
     /// Stops the estimate.
     pub(crate) cancel: &'a CancelFlag,
+    /// The rules with which the transaction is sent.
+    pub(crate) rules: &'a [Rule],
 }
 
 /// Cancels an estimate when its client disconnects.
@@ -43,10 +45,31 @@ impl Drop for CancelOnDrop {
     }
 }
 
+/// The first protocol whose leader gives a transaction the configured default price.
+const PRICING_PROTOCOL: u32 = 7;
+
 impl Router {
+    /// Prepares a command for the leader. A delayed transaction is prepared like any other.
+    pub(super) async fn prepared_command(&self, command: &Command) -> Result<Command, WriteError> {
+        let (mut plain, rules) = (command.without_rules(), command.rules());
+        if let Some(write) = plain.transaction_mut() {
+            *write = self.prepared(write, rules).await?;
+            if let Write::Unsigned(request) | Write::Permitted { request, .. } = write
+                && request.fee_cap().is_none()
+                && self.shared.head().chosen_gas_price().is_some()
+                && !self.log.members_before(PRICING_PROTOCOL).await.is_empty()
+            {
+                self.shared
+                    .head()
+                    .fill_price(request, rules, self.environment.now_ms());
+            }
+        }
+        Ok(plain.with_rules(rules.to_vec()))
+    }
+
     /// Prepares a write for the leader. This node may be behind. So estimates, and refusals by this node's state, need
     /// a linearizable read first.
-    pub(super) async fn prepared(&self, write: &Write) -> Result<Write, WriteError> {
+    async fn prepared(&self, write: &Write, rules: &[Rule]) -> Result<Write, WriteError> {
         let depends = match write {
             Write::Unsigned(request) | Write::Permitted { request, .. } => request.gas.is_none(),
             _ => false,
@@ -59,17 +82,18 @@ impl Router {
                 Estimator {
                     pending: self.shared.archive.pending_block(),
                     cancel: &NEVER_CANCELLED,
+                    rules,
                 },
             )
         {
             return Ok(prepared);
         }
         self.caught_up().await?;
-        self.prepared_aside(write.clone()).await
+        self.prepared_aside(write.clone(), rules.to_vec()).await
     }
 
     /// Prepares a write without delaying other tasks, until the client disconnects.
-    async fn prepared_aside(&self, write: Write) -> Result<Write, WriteError> {
+    async fn prepared_aside(&self, write: Write, rules: Vec<Rule>) -> Result<Write, WriteError> {
         let (head, now_ms) = (self.shared.head(), self.environment.now_ms());
         let cancel = CancelOnDrop(CancelFlag::within(&self.limits));
         let flag = cancel.0.clone();
@@ -79,6 +103,7 @@ impl Router {
             let estimator = Estimator {
                 pending: archive.pending_block(),
                 cancel: &flag,
+                rules: &rules,
             };
             // The client may have disconnected.
             let _ = sender.send(prepare_on(&head, write, now_ms, estimator));
@@ -130,6 +155,10 @@ pub(crate) fn prepare(
     estimator: Estimator<'_>,
 ) -> Result<Write, WriteError> {
     match write {
+        // The leader checks the rules first, so their refusals take precedence.
+        Write::Transaction(ref signed) if !estimator.rules.is_empty() && !signed.is_blob() => {
+            Ok(write)
+        }
         Write::Transaction(transaction) => {
             let rules = Rules {
                 spec: chain.spec(),
@@ -162,7 +191,7 @@ pub(crate) fn prepare(
     }
 }
 
-/// Fills in the sender, the gas and the price of an unsigned transaction.
+/// Fills in the sender and the gas of an unsigned transaction.
 fn complete(
     chain: &Chain,
     request: &mut TransactionRequest,
@@ -175,18 +204,25 @@ fn complete(
         return Err(Rejection::InvalidTransaction(missing));
     }
     request.from = Some(sender_of(chain, request, permission, now_ms)?);
-    let dev = &chain.spec().dev;
     if request.gas.is_none() {
-        request.gas = Some(match dev.default_transaction_gas {
-            Some(gas) => gas,
-            None => block_in_place_if(runs_code(chain, request)?, || {
-                estimate(chain, request, now_ms, estimator)
-            })?,
-        });
-    }
-    let fork = chain.next_rules(chain.next_timestamp(now_ms)).fork;
-    if let Some(price) = chain.default_gas_price(request, fork) {
-        request.gas_price = Some(price);
+        let estimate = |precision| {
+            block_in_place_if(runs_code(chain, request)?, || {
+                estimate(chain, request, now_ms, precision, estimator)
+            })
+        };
+        let is_failure = |rejection: &Rejection| {
+            matches!(
+                rejection,
+                Rejection::Reverted { .. } | Rejection::InvalidTransaction(_)
+            )
+        };
+        request.gas = Some(default_gas(
+            chain,
+            estimator.rules,
+            now_ms,
+            estimate,
+            is_failure,
+        )?);
     }
     Ok(())
 }
@@ -206,7 +242,10 @@ pub(crate) fn estimate(
     chain: &Chain,
     request: &TransactionRequest,
     now_ms: u64,
-    Estimator { pending, cancel }: Estimator<'_>,
+    precision: Precision,
+    Estimator {
+        pending, cancel, ..
+    }: Estimator<'_>,
 ) -> Result<u64, Rejection> {
     let failed = |reason: String| Rejection::InvalidTransaction(reason);
     let timestamp = chain.next_timestamp(now_ms);
@@ -233,23 +272,22 @@ pub(crate) fn estimate(
         cancel,
     };
     let block = chain.lowered_fee_for(request);
-    estimate_gas(&context, request, None, block.as_ref()).map_err(|error| match error {
+    let estimated = estimate_gas_to(precision, &context, request, None, block.as_ref(), false);
+    estimated.result.map_err(|error| match error {
         CallError::Reverted { reason, data } => Rejection::Reverted { reason, data },
         CallError::Rejected(rejection) => rejection,
         other => failed(other.to_string()),
     })
 }
 
-/// Returns the sender of a request, if the chain can send from it. Without `from`, this is the first dev account, as in
-/// anvil.
+/// Returns the sender of a request, if the chain can send from it.
 pub(crate) fn sender_of(
     chain: &Chain,
     request: &TransactionRequest,
     permission: Option<Permission>,
     now_ms: u64,
 ) -> Result<Address, Rejection> {
-    let first = || chain.accounts().first().copied();
-    let sender = request.from.or_else(first).unwrap_or_default();
+    let sender = chain.sender_of(request);
     chain.may_send(sender, permission, now_ms)?;
     Ok(sender)
 }

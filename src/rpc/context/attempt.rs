@@ -64,7 +64,7 @@ impl Attempt {
     }
 }
 
-/// The writes that one transaction may take: a persona first tries it as it is, and may then drop the one that it replaces.
+/// The writes that version 0.6.0 takes to replace a transaction. A retry may follow its attempt.
 const WRITES_PER_TRANSACTION: u32 = 3;
 
 /// Names a call in all attempts.

@@ -8,6 +8,7 @@ use super::{
     contracts::{Lookup, live::Patience},
     quota::Quota,
     report::printer::ExecutionPrinter,
+    steps::WriteAllowance,
     work::CancelOnDrop,
 };
 use crate::protocol::{error::RpcError, format::Json, limits::Group, params::Budget};
@@ -19,12 +20,14 @@ use praline_chain::{
     block::BlockRecord,
     cancel::CancelFlag,
     chaos::UrlId,
+    command::Rule,
     facts::MissingFacts,
     state::StateRead,
-    view::View,
+    view::{View, ViewError},
 };
 use praline_replica::api::{ReadError, Unavailable};
 use std::{
+    borrow::Cow,
     ops::Deref,
     sync::{Arc, LazyLock},
     time::Duration,
@@ -61,6 +64,10 @@ pub(crate) struct Call {
     pub(crate) held: Option<(UrlId, Option<u64>)>,
     /// What makes a repetition at another member the same call.
     pub(crate) key: Option<Arc<CallKey>>,
+    /// The rules that go to the leader with the call's write.
+    pub(crate) rules: Cow<'static, [Rule]>,
+    /// The call's right to write; `None` for a method that only reads.
+    pub(crate) allowance: Option<Arc<WriteAllowance>>,
     /// The node's uptime at the beginning of the call, if it measures executions.
     pub(super) began: Duration,
     /// Cancels the blocking work of this call.
@@ -94,6 +101,8 @@ impl Call {
             behind: 0,
             held: None,
             key: None,
+            rules: Cow::default(),
+            allowance: None,
             began: context
                 .node
                 .meter()
@@ -119,6 +128,8 @@ impl Call {
             behind: 0,
             held: None,
             key: None,
+            rules: Cow::default(),
+            allowance: None,
             began: Duration::ZERO,
             cancel: CancelFlag::within(&context.node.workers.quota(Group::Local).node_limits),
             missing: None,
@@ -150,7 +161,7 @@ impl Call {
     /// Returns a budget for reading parameters within the caller's limits.
     pub(crate) fn budget(&self) -> Budget<'_> {
         let mut budget = self.caller.quota.budget();
-        budget.accepts_bare_hex = self.node.persona().accepts_bare_hex;
+        budget.accepts_bare_hex = self.node.conventions.accepts_bare_hex;
         budget
     }
 
@@ -380,7 +391,7 @@ impl Call {
         id: impl Into<BlockId>,
     ) -> Result<Arc<BlockRecord>, RpcError> {
         let block = self.block(id).await?;
-        block.ok_or_else(|| RpcError::server("header not found"))
+        Ok(block.ok_or(ViewError::HeaderNotFound)?)
     }
 
     /// Reads the state after a block, by default the latest one.

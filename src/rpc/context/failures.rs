@@ -7,7 +7,7 @@ use super::{
     report::{failed_calls::FailedCall, narration::explanation},
     traces::{find_transaction, run_traced, with_block},
 };
-use crate::protocol::error::{ErrorProfile, RpcError};
+use crate::protocol::error::RpcError;
 use alloy::{eips::BlockId, primitives::B256};
 use praline_chain::{
     block::BlockRecord,
@@ -134,9 +134,9 @@ pub(crate) fn estimate_of(
     (call.node.contracts.may_know() && request.gas.is_none()).then(|| Arc::new(traced()))
 }
 
-/// Adds the cause to the error of a mined transaction, if the error profile shows it.
+/// Adds the cause to the error of a mined transaction.
 pub(crate) async fn with_cause(call: &Call, hash: B256, error: RpcError) -> RpcError {
-    if call.node.errors != ErrorProfile::Hardhat || !call.node.contracts.may_know() {
+    if !call.node.contracts.may_know() {
         return error;
     }
     match of_transaction(call, hash).await {

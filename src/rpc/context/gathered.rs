@@ -7,7 +7,7 @@ use super::Context;
 use alloy::primitives::Keccak256;
 use futures::channel::oneshot;
 use parking_lot::Mutex;
-use praline_chain::command::{Cheat, Command, Extension, Outcome};
+use praline_chain::command::{Cheat, Command, Extension, Outcome, Rule};
 use praline_replica::api::WriteError;
 use praline_types::RequestId;
 
@@ -23,6 +23,8 @@ pub(crate) struct GatheredCheats(Mutex<Vec<Waiting>>);
 #[derive(Debug)]
 struct Waiting {
     cheat: Cheat,
+    /// These can only refuse a cheat, so the shared entry can take the rules of all its cheats.
+    rules: Vec<Rule>,
     /// The id that it has in all attempts of its request.
     id: Option<RequestId>,
     result: oneshot::Sender<Written>,
@@ -34,9 +36,19 @@ impl GatheredCheats {
     }
 
     /// Adds a cheat, and waits for [`Self::commit`]. `None`: nothing was written, so the call must send the cheat itself.
-    pub(super) async fn add(&self, cheat: Cheat, id: Option<RequestId>) -> Option<Written> {
+    pub(super) async fn add(
+        &self,
+        cheat: Cheat,
+        rules: &[Rule],
+        id: Option<RequestId>,
+    ) -> Option<Written> {
         let (result, received) = oneshot::channel();
-        self.0.lock().push(Waiting { cheat, id, result });
+        self.0.lock().push(Waiting {
+            cheat,
+            rules: rules.to_vec(),
+            id,
+            result,
+        });
         received.await.ok()
     }
 
@@ -68,9 +80,18 @@ async fn write(context: &Context, waiting: &[Waiting]) -> Result<Option<Outcome>
     let extension =
         Extension::AccountCheats(waiting.iter().map(|call| call.cheat.clone()).collect());
     let ids: Vec<_> = waiting.iter().filter_map(|call| call.id).collect();
-    if ids.is_empty() {
-        return context.backend.write_extension(extension).await.map(Some);
-    }
+    let mut rules: Vec<_> = waiting
+        .iter()
+        .flat_map(|call| call.rules.clone())
+        .filter(|rule| !matches!(rule, Rule::Send(_)))
+        .collect();
+    rules.dedup();
+    let command = match Command::from(extension).with_rules(rules) {
+        Command::Extension(extension) if ids.is_empty() => {
+            return context.backend.write_extension(extension).await.map(Some);
+        }
+        command => command,
+    };
     let (chain, mut hasher) = (context.backend.read().await?, Keccak256::new());
     for id in &ids {
         if chain.sessions().get(id).is_some() {
@@ -80,9 +101,5 @@ async fn write(context: &Context, waiting: &[Waiting]) -> Result<Option<Outcome>
     }
     let hash = hasher.finalize();
     let id = RequestId(std::array::from_fn(|index| hash[index]));
-    context
-        .backend
-        .write_once(Command::Extension(extension), id)
-        .await
-        .map(Some)
+    context.backend.write_once(command, id).await.map(Some)
 }

@@ -11,8 +11,9 @@ use super::{
 };
 use crate::endpoint::urls::Urls;
 use crate::protocol::{
+    conventions::Conventions,
     error::{ErrorProfile, Failures},
-    like::{self, Like, Persona},
+    like::Like,
     limits::Limits,
 };
 use alloy::primitives::B256;
@@ -50,6 +51,8 @@ pub(crate) struct Node {
     pub(crate) limits: Limits,
     /// The rights of clients.
     pub(crate) policy: Policy,
+    pub(crate) conventions: Conventions,
+    /// Only the adapters read this and the next two fields.
     pub(crate) like: Option<Like>,
     pub(crate) errors: ErrorProfile,
     pub(crate) failures: Failures,
@@ -97,6 +100,7 @@ impl Node {
             limits,
             host,
             policy: Policy::default(),
+            conventions: Conventions::OWN,
             like: None,
             errors: ErrorProfile::default(),
             failures: Failures::default(),
@@ -133,10 +137,5 @@ impl Node {
     /// Returns why this node is cut off from its cluster.
     pub(crate) fn isolation(&self) -> Option<Isolation> {
         self.peers()?.isolation()
-    }
-
-    /// Returns the client that this node emulates (`--like`).
-    pub(crate) fn persona(&self) -> &'static Persona {
-        self.like.map_or(&like::OWN, Like::persona)
     }
 }

@@ -244,8 +244,8 @@ fn receipts(context: &Context, block: &BlockRecord, hashes: &BTreeSet<B256>) -> 
         |index: &usize| hashes.is_empty() || hashes.contains(block.transactions[*index].hash());
     let mut wanted = (0..block.receipts.len()).filter(is_wanted).peekable();
     wanted.peek()?;
-    let pricing =
-        format::Pricing::of(context.backend.local().spec(), block).like(context.node.persona());
+    let pricing = format::Pricing::of(context.backend.local().spec(), block)
+        .extended(context.node.conventions.extends_receipts);
     Some(Json::build(|out| {
         List::write(out, |list| {
             for index in wanted {

@@ -1,6 +1,11 @@
 //! Lists the calls that take more than one step. Every other call has one write, and its result
 //! follows from that write. `docs/rpc.md` tells users what they can see between the steps.
 
+use parking_lot::Mutex;
+use praline_chain::{Rejection, command::Outcome};
+use praline_replica::api::WriteError;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+
 /// The methods that may write more than once, by their first names. For any other method, a second
 /// write fails.
 pub(crate) const WITH_SEVERAL_WRITES: &[&str] = &[
@@ -18,11 +23,71 @@ pub(crate) const WITH_SEVERAL_WRITES: &[&str] = &[
     "chain_increaseTime",
 ];
 
-/// The methods that write once, and then read receipts or blocks, which are too large for the
-/// write's outcome. If another client reverts the chain in between, they answer from that chain.
+/// The methods that write once, and then read a result that is too large for the write's outcome,
+/// such as a receipt. If another client writes in between, they answer from that later chain.
 #[cfg(test)]
 pub(crate) const ANSWERED_BY_LATER_READ: &[&str] = &[
+"chaos_setFinality", "cluster_push",
     "eth_sendRawTransactionSync",
     "eth_sendTransactionSync",
     "evm_mine_detailed",
 ];
+
+/// A call's right to write, which all copies of the call share.
+#[derive(Debug)]
+pub(crate) struct WriteAllowance {
+    is_single: bool,
+    is_used: AtomicBool,
+    outcome: Mutex<Option<Outcome>>,
+}
+
+impl WriteAllowance {
+    pub(crate) fn of(method: &str) -> Self {
+        Self {
+            is_single: !WITH_SEVERAL_WRITES.contains(&method),
+            is_used: AtomicBool::new(false),
+            outcome: Mutex::default(),
+        }
+    }
+
+    /// Runs a write, unless the call has used up its right. A refused write does not count.
+    pub(super) async fn spend<T>(
+        &self,
+        write: impl Future<Output = Result<T, WriteError>>,
+    ) -> Result<T, WriteError> {
+        if self.is_used.swap(true, Relaxed) && self.is_single {
+            let reason = "the method has tried to write twice, which is a bug in Praline";
+            return Err(Rejection::InvalidValue(reason.to_owned()).into());
+        }
+        let written = write.await;
+        if matches!(written, Err(WriteError::Rejected(_))) {
+            self.is_used.store(false, Relaxed);
+        }
+        written
+    }
+
+    pub(super) fn record(&self, outcome: &Outcome) {
+        *self.outcome.lock() = Some(outcome.clone());
+    }
+
+    pub(super) fn outcome(&self) -> Option<Outcome> {
+        self.outcome.lock().clone()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::future::ready;
+
+    #[tokio::test]
+    async fn only_a_listed_method_writes_twice() {
+        for (method, may_repeat) in [("evm_mine", false), ("anvil_loadState", true)] {
+            let allowance = WriteAllowance::of(method);
+            let refused = Err::<(), _>(Rejection::AlreadyKnown.into());
+            assert!(allowance.spend(ready(refused)).await.is_err());
+            assert!(allowance.spend(ready(Ok(()))).await.is_ok());
+            assert_eq!(allowance.spend(ready(Ok(()))).await.is_ok(), may_repeat);
+        }
+    }
+}

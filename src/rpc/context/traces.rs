@@ -2,7 +2,7 @@
 
 use super::{call::Call, execution::with_context, host::Host};
 use crate::protocol::{
-    error::RpcError,
+    error::{Cause, RpcError},
     limits::{CallGas, Limits},
 };
 use alloy::{eips::BlockId, primitives::B256};
@@ -249,6 +249,7 @@ pub(crate) fn find_block(view: &View, id: BlockId) -> Result<Arc<BlockRecord>, R
             BlockId::Number(tag) => format!("block #{} not found", view.number_of(tag)),
             BlockId::Hash(hash) => format!("block {} not found", hash.block_hash),
         })
+        .because(Cause::UnknownBlock)
     })
 }
 

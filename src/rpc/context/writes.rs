@@ -4,12 +4,14 @@
 //! so a repetition completes an attempt that was interrupted. And a call that has finished leaves its result in the
 //! log, so a repetition returns that, whatever has happened to the chain since.
 //!
-//! *Invariant.* No method writes to a backend directly, which `tests/layers.rs` checks.
+//! *Invariants.* No method writes to a backend directly, which `tests/layers.rs` checks. A call
+//! writes once, unless [`super::steps`] lists its method.
 
 use super::{
     attempt::{CallKey, Memo},
     call::{Call, RpcResult},
     host::random,
+    steps::WriteAllowance,
 };
 use crate::protocol::{error::RpcError, format::Json};
 use futures::{
@@ -20,7 +22,7 @@ use praline_chain::{
     Chain,
     archive::Archive,
     chaos::ChaosStep,
-    command::{Cheat, Command, Extension, Outcome, Write},
+    command::{Cheat, Command, Extension, Outcome, Rule, Write},
     facts::FactKey,
     memo::{self, MEMO_BYTES_MAX},
     refresh::RefreshReport,
@@ -29,7 +31,7 @@ use praline_replica::{
     api::{Backend, ClusterStatus, MemberChange, MembershipError, ReadError, WriteError},
     upstream::ForkTarget,
 };
-use praline_types::MemberId;
+use praline_types::{MemberId, RequestId};
 use std::{sync::Arc, time::Duration};
 
 /// How long a response waits until its result is in the log. A member that has just removed itself cannot write.
@@ -40,14 +42,27 @@ const RESULT_WAIT: Duration = Duration::from_secs(2);
 pub(crate) struct Writer {
     chain: Arc<dyn Backend>,
     key: Option<Arc<CallKey>>,
+    allowance: Arc<WriteAllowance>,
 }
 
 impl Writer {
+    fn id_of(&self, command: &Command) -> Option<RequestId> {
+        self.key.as_ref()?.id_of(command)
+    }
+
     fn commit(&self, command: Command) -> BoxFuture<'_, Result<Outcome, WriteError>> {
-        match (
-            self.key.as_ref().and_then(|key| key.id_of(&command)),
-            command,
-        ) {
+        Box::pin(
+            self.allowance
+                .spend(self.pass_on(self.id_of(&command), command)),
+        )
+    }
+
+    fn pass_on(
+        &self,
+        id: Option<RequestId>,
+        command: Command,
+    ) -> BoxFuture<'_, Result<Outcome, WriteError>> {
+        match (id, command) {
             (Some(id), command) => self.chain.write_once(command, id),
             (None, Command::Write(write)) => self.chain.write(write),
             (None, Command::Extension(extension)) => self.chain.write_extension(extension),
@@ -65,10 +80,10 @@ impl Backend for Writer {
     }
 
     fn fork(&self, target: ForkTarget) -> BoxFuture<'_, Result<(), WriteError>> {
-        match &self.key {
+        Box::pin(self.allowance.spend(match &self.key {
             Some(key) => self.chain.fork_once(target, key.id_of_step(b"fork")),
             None => self.chain.fork(target),
-        }
+        }))
     }
 
     fn refresh(
@@ -76,10 +91,13 @@ impl Backend for Writer {
         block: Option<String>,
         is_dry: bool,
     ) -> BoxFuture<'_, Result<RefreshReport, WriteError>> {
-        match self.key.as_ref().filter(|_| !is_dry) {
-            Some(key) => self.chain.refresh_once(block, key.id_of_step(b"refresh")),
-            None => self.chain.refresh(block, is_dry),
-        }
+        Box::pin(
+            self.allowance
+                .spend(match self.key.as_ref().filter(|_| !is_dry) {
+                    Some(key) => self.chain.refresh_once(block, key.id_of_step(b"refresh")),
+                    None => self.chain.refresh(block, is_dry),
+                }),
+        )
     }
 
     fn read(&self) -> BoxFuture<'_, Result<Arc<Chain>, ReadError>> {
@@ -132,26 +150,47 @@ impl Call {
         Ok(Writer {
             chain,
             key: self.key.clone(),
+            allowance: self
+                .allowance
+                .clone()
+                .ok_or_else(|| RpcError::internal("a method that only reads has tried to write"))?,
         })
     }
 
-    /// Sends a change, and waits until this node has applied it.
+    /// Returns the call with another rule for its write.
+    pub(crate) fn with_rule(mut self, rule: Rule) -> Self {
+        self.rules.to_mut().push(rule);
+        self
+    }
+
+    /// Sends the call's change with its rules, and waits until this node has applied it. A cheat
+    /// may share its entry with its neighbours in a batch.
     pub(crate) async fn write(&self, command: impl Into<Command>) -> Result<Outcome, RpcError> {
-        Ok(self.writer()?.commit(command.into()).await?)
+        let (writer, command) = (self.writer()?, command.into());
+        let id = writer.id_of(&command);
+        let write = async {
+            if let (Some(gathered), Command::Write(Write::Cheat(cheat))) =
+                (&self.caller.gathered, &command)
+                && let Some(written) = Box::pin(gathered.add(cheat.clone(), &self.rules, id)).await
+            {
+                return written;
+            }
+            writer
+                .pass_on(id, command.with_rules(self.rules.to_vec()))
+                .await
+        };
+        let outcome = writer.allowance.spend(write).await?;
+        writer.allowance.record(&outcome);
+        Ok(outcome)
     }
 
-    /// Sends a cheat, which may share its entry with its neighbours in a batch.
+    /// Returns the outcome of the call's write, once that has happened.
+    pub(crate) fn outcome(&self) -> Option<Outcome> {
+        self.allowance.as_ref()?.outcome()
+    }
+
     pub(crate) async fn cheat(&self, cheat: Cheat) -> Result<Outcome, RpcError> {
-        let Some(gathered) = &self.caller.gathered else {
-            return self.write(Write::Cheat(cheat)).await;
-        };
-        let (writer, command) = (self.writer()?, Write::Cheat(cheat.clone()).into());
-        let id = self.key.as_ref().and_then(|key| key.id_of(&command));
-        Ok(match (Box::pin(gathered.add(cheat, id)).await, id) {
-            (Some(written), _) => written?,
-            (None, Some(id)) => writer.chain.write_once(command, id).await?,
-            (None, None) => writer.commit(command).await?,
-        })
+        self.write(Write::Cheat(cheat)).await
     }
 
     /// Writes a transaction, which a chaos URL may hold back.

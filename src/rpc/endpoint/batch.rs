@@ -191,13 +191,6 @@ impl Endpoint {
             {
                 Concurrency::Alone
             }
-            // It compares its nonce with the account's, which an earlier cheat may have set.
-            Concurrency::AccountCheats
-                if self.context.node.persona().guards_pool
-                    && request.is_some_and(|request| request.method == "hardhat_setNonce") =>
-            {
-                Concurrency::Alone
-            }
             concurrency => concurrency,
         }
     }

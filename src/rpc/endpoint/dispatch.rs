@@ -4,9 +4,10 @@ use super::{Endpoint, chains, layer::Next, log, relay};
 #[cfg(feature = "server")]
 use crate::context::work::aside;
 use crate::{
+    adapters,
     context::{call::Call, caller::Caller},
     methods::{
-        self, habits,
+        self,
         table::{Concurrency, Method},
     },
     protocol::{
@@ -42,7 +43,7 @@ pub(super) type Response<'a> = (&'a str, ResponsePayload);
 impl Endpoint {
     /// Returns the payload of a call that was rejected before reaching its method.
     pub(super) fn refusal(&self, error: RpcError) -> ResponsePayload {
-        ResponsePayload::from(Err(error.in_profile(self.context.node.errors)))
+        ResponsePayload::from(Err(adapters::styled_error(&self.context.node, error)))
     }
 
     /// Responds to a message that the layers have [admitted](Self::admit); `None` if it has only notifications.
@@ -124,7 +125,7 @@ impl Endpoint {
             if !caller.is_quiet {
                 context.request_log().called(&name);
             }
-            return match habits::constant(context.node.persona(), &name) {
+            return match adapters::constant(&context.node, &name) {
                 Some(result) => ResponsePayload::from(Ok(result.into_bytes())),
                 None => self.refusal(RpcError::method_not_found(&name)),
             };
@@ -145,7 +146,8 @@ impl Endpoint {
         let result = self.run(name, method, request, caller).await;
         let result = self.noted(method, result, caller);
         let explanation = result.as_ref().err().and_then(RpcError::explanation);
-        let result = result.map_err(|error| error.in_profile(context.node.errors).without_tokens());
+        let result =
+            result.map_err(|error| adapters::styled_error(&context.node, error).without_tokens());
         #[cfg(feature = "server")]
         if let Some(metrics) = &context.node.metrics {
             let took = context.node.host.uptime().saturating_sub(begun);
@@ -227,6 +229,7 @@ impl Endpoint {
         let limit = self.context.node.limits.parameter_bytes(caller.quota.group);
         check_parameters(params.unwrap_or_default(), limit)?;
         let (mut call, _cancel) = Call::new(&self.context, name, caller);
+        call.allowance = method.allowance();
         if let (Some(attempt), Some(id)) = (&caller.attempt, request.id)
             && method.concurrency != Concurrency::Reads
         {
@@ -237,14 +240,13 @@ impl Endpoint {
         let span = tracing::debug_span!("rpc", method = name);
         let next = Next::new(&self.layers, method, params);
         let repeatable = (call.key.is_some() && method.keeps_result()).then(|| call.clone());
-        let running =
-            match self.context.peers().filter(|_| relay::concerns(name)) {
-                Some(peers) => Box::pin(async move {
-                    relay::run(&call, peers, params, next.run(call.clone())).await
-                })
-                .left_future(),
-                None => next.run(call).right_future(),
-            };
+        let running = match self.context.peers().filter(|_| relay::concerns(name)) {
+            Some(peers) => Box::pin(async move {
+                relay::run(&call, peers, params, Box::pin(next.run(call.clone()))).await
+            })
+            .left_future(),
+            None => next.run(call).right_future(),
+        };
         let running = match repeatable {
             Some(call) => Box::pin(call.once(running)).left_future(),
             None => running.right_future(),

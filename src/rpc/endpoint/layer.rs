@@ -1,8 +1,9 @@
 //! Defines the middleware hooks through which a URL can behave differently from its chain's plain URL.
 
 use crate::{
+    adapters,
     context::call::{Call, RpcResult},
-    methods::{habits, table::Method},
+    methods::table::Method,
     protocol::error::RpcError,
 };
 use futures::{
@@ -104,7 +105,7 @@ impl<'a> Next<'a> {
     pub(crate) fn run(self, call: Call) -> impl Future<Output = RpcResult> + Send + 'a {
         match self.layers.split_first() {
             Some((layer, layers)) => layer.call(call, Self { layers, ..self }).left_future(),
-            None => habits::run(self.method, call, self.params).right_future(),
+            None => adapters::run(self.method, call, self.params).right_future(),
         }
     }
 }

@@ -78,7 +78,8 @@ impl Urls {
                 ..Caller::local(context)
             };
             context.node.policy.check(name, method.access, &caller)?;
-            let (call, _cancel) = Call::new(context, name, &caller);
+            let (mut call, _cancel) = Call::new(context, name, &caller);
+            call.allowance = method.allowance();
             forked::run(method, call, relayed.params.as_deref()).await
         };
         let result = run.await;

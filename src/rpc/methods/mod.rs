@@ -5,10 +5,9 @@
 
 mod cluster;
 mod debug;
-mod dev;
+pub(crate) mod dev;
 pub(crate) mod eth;
 pub(crate) mod forked;
-pub(crate) mod habits;
 pub(crate) mod table;
 mod wallet;
 

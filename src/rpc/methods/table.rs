@@ -5,6 +5,7 @@ use crate::{
         access::Access,
         call::{Call, RpcResult},
         session::Session,
+        steps::WriteAllowance,
     },
     protocol::{
         error::RpcError,
@@ -285,12 +286,18 @@ impl Method {
             && self.access != Access::Names
     }
 
+    /// Returns the right to write that one call of this method has.
+    pub(crate) fn allowance(&self) -> Option<Arc<WriteAllowance>> {
+        self.writes()
+            .then(|| Arc::new(WriteAllowance::of(self.names[0])))
+    }
+
     /// Calls the method with the JSON text of its parameters.
     pub(crate) async fn call(&self, call: Call, params: Option<&str>) -> RpcResult {
         let quota = Arc::clone(&call.caller.quota);
         let (running, _lists) = {
             let mut budget = quota.budget();
-            budget.accepts_bare_hex = call.node.persona().accepts_bare_hex;
+            budget.accepts_bare_hex = call.node.conventions.accepts_bare_hex;
             let params = Params::parse_or_bare(params, self.bare_starts, &budget)?;
             ((self.start)(call, &params)?, quota.reserve_lists(&budget)?)
         };

@@ -3,13 +3,11 @@
 //! The codes are chosen for how ethers, viem, web3 and alloy react to them. A revert is 3, with its data. A rejected
 //! transaction is -32003 with geth's message, because viem sends a second request after -32000. Permanent errors never
 //! use -32603 or -32005, because viem retries those. A cluster outage is -32005, which clients retry, and becomes
-//! -32002 after a longer time without a quorum. Profiles such as ganache's replace codes and messages as the last step.
+//! -32002 after a longer time without a quorum.
+//! An adapter replaces codes and messages as the last step, by the error's [`Cause`].
 
 mod access_list;
-mod anvil;
 mod convert;
-mod ganache;
-mod hardhat;
 mod imitated;
 mod simulate;
 mod wallet;
@@ -17,27 +15,28 @@ mod wallet;
 pub(crate) use {access_list::AccessListError, wallet::BatchError};
 
 use alloy::primitives::{B256, Bytes};
-use jsonrpsee::types::{
-    ErrorObjectOwned,
-    error::{
-        CALL_EXECUTION_FAILED_CODE as SERVER_ERROR, INTERNAL_ERROR_CODE as INTERNAL_ERROR,
-        INVALID_PARAMS_CODE as INVALID_PARAMS, INVALID_REQUEST_CODE as INVALID_REQUEST,
-        METHOD_NOT_FOUND_CODE as METHOD_NOT_FOUND, PARSE_ERROR_CODE as PARSE_ERROR,
-    },
+use jsonrpsee::types::ErrorObjectOwned;
+pub(crate) use jsonrpsee::types::error::{
+    CALL_EXECUTION_FAILED_CODE as SERVER_ERROR, INTERNAL_ERROR_CODE as INTERNAL_ERROR,
+    INVALID_PARAMS_CODE as INVALID_PARAMS, INVALID_REQUEST_CODE as INVALID_REQUEST,
+    METHOD_NOT_FOUND_CODE as METHOD_NOT_FOUND, PARSE_ERROR_CODE as PARSE_ERROR,
 };
 use praline_chain::{
     Rejection,
-    evm::{simulate::CallFailure, trace::failure::Failure},
+    evm::{
+        simulate::{CallFailure, Violation},
+        trace::failure::Failure,
+    },
 };
 use praline_replica::api::Unavailable;
 use praline_solidity as solidity;
 use serde::Serialize;
 
-const TRANSACTION_REJECTED: i32 = -32003;
+pub(crate) const TRANSACTION_REJECTED: i32 = -32003;
 const LIMIT_EXCEEDED: i32 = -32005;
 /// EIP-1474's "resource unavailable". Clients do not retry it.
 const RESOURCE_UNAVAILABLE: i32 = -32002;
-const EXECUTION_REVERTED: i32 = 3;
+pub(crate) const EXECUTION_REVERTED: i32 = 3;
 /// The EVM stopped a call of `eth_simulateV1`.
 const VM_ERROR: i32 = -32015;
 /// The caller lacks the permission (EIP-1193: "Unauthorized").
@@ -74,7 +73,7 @@ pub enum Failures {
     AsHardhat,
 }
 
-/// A JSON-RPC error. Only this module assigns codes.
+/// A JSON-RPC error. Only this module and the adapters assign codes.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct RpcError {
     object: ErrorObjectOwned,
@@ -84,9 +83,9 @@ pub(crate) struct RpcError {
     inferred: Option<Box<(solidity::Cause, Option<String>)>>,
 }
 
-/// The structured cause of an error, from which a profile builds its message.
+/// The structured cause of an error, from which an adapter builds its message.
 #[derive(Clone, Debug, PartialEq)]
-enum Cause {
+pub(crate) enum Cause {
     Reverted {
         reason: Option<String>,
         data: Bytes,
@@ -95,14 +94,36 @@ enum Cause {
     Rejected(Rejection),
     MethodNotFound(String),
     MissingArgument,
+    TooManyArguments,
+    InvalidArgument {
+        index: usize,
+        problem: String,
+    },
+    InvalidOverride,
+    InvalidSignature,
+    /// A simulated transaction is invalid.
+    Violated(Violation),
+    /// A method that reads has not found its block.
+    UnknownHeader,
+    /// A method that traces has not found its block.
+    UnknownBlock,
+    BeyondHead {
+        number: u64,
+        head: u64,
+    },
+    /// A block has no transaction with this index.
+    UnknownIndex {
+        index: u64,
+        block: B256,
+    },
     NoNotifications,
     Undecodable(String),
     UnknownTransaction(B256),
     Unavailable {
         may_happen: bool,
     },
-    /// An error with ganache's text, and the data of its failure.
-    AsGanache(Bytes),
+    /// A revert or a halt, with the instruction at which it has happened.
+    Located(Failure),
     /// Another provider's error, at a chaos URL.
     Imitated(imitated::Imitation),
     /// The error already has the code and the text of the imitated node.
@@ -124,21 +145,20 @@ impl RpcError {
         ErrorObjectOwned::owned(code, message, None::<()>).into()
     }
 
-    fn because(self, cause: Cause) -> Self {
+    pub(crate) fn because(self, cause: Cause) -> Self {
         Self {
             cause: Some(Box::new(cause)),
             ..self
         }
     }
 
-    /// Returns the error in the style of a profile.
-    pub(crate) fn in_profile(self, profile: ErrorProfile) -> Self {
-        match profile {
-            ErrorProfile::Geth => self,
-            ErrorProfile::Ganache => self.into_ganache(),
-            ErrorProfile::Anvil => self.into_anvil(),
-            ErrorProfile::Hardhat => self.into_hardhat(),
-        }
+    pub(crate) fn cause(&self) -> Option<&Cause> {
+        self.cause.as_deref()
+    }
+
+    /// Returns what the artifacts say about a revert or a halt.
+    pub(crate) fn inferred(&self) -> Option<&solidity::Cause> {
+        self.inferred.as_deref().map(|(inferred, _)| inferred)
     }
 
     /// Redacts any tokens that the message quotes from the request.
@@ -154,7 +174,9 @@ impl RpcError {
     /// Returns the returned data, if the error is that of a revert or a halt.
     pub(crate) fn failure_data(&self) -> Option<Bytes> {
         match self.cause.as_deref()? {
-            Cause::Reverted { data, .. } | Cause::AsGanache(data) => Some(data.clone()),
+            Cause::Reverted { data, .. } | Cause::Located(Failure { output: data, .. }) => {
+                Some(data.clone())
+            }
             // This is how the replica reports a halt while it estimates a transaction without `gas`.
             Cause::Halted(_) | Cause::Rejected(Rejection::InvalidTransaction(_)) => {
                 Some(Bytes::new())
@@ -175,8 +197,20 @@ impl RpcError {
     }
 
     /// Returns the error with another code and text, and the same data.
-    fn reworded(self, code: i32, message: impl Into<String>) -> Self {
+    pub(crate) fn reworded(self, code: i32, message: impl Into<String>) -> Self {
         let object = ErrorObjectOwned::owned(code, message, self.object.data());
+        Self { object, ..self }
+    }
+
+    /// Returns the error with another code.
+    pub(crate) fn recoded(self, code: i32) -> Self {
+        let message = self.message().to_owned();
+        self.reworded(code, message)
+    }
+
+    /// Returns the error with other data.
+    pub(crate) fn having(self, data: impl Serialize) -> Self {
+        let object = ErrorObjectOwned::owned(self.code(), self.message(), Some(data));
         Self { object, ..self }
     }
 
@@ -191,22 +225,12 @@ impl RpcError {
         self.reworded(code, message)
     }
 
-    /// Returns the error for a transaction that was mined and failed.
-    pub(crate) fn failed_transaction(hash: B256, failure: &Failure, style: Failures) -> Self {
-        if style == Failures::AsGanache {
-            return Self::from(ganache::transaction_failure(hash, failure))
-                .because(Cause::AsGanache(failure.output.clone()));
-        }
+    /// Returns the error for a revert or a halt.
+    pub(crate) fn failed(failure: &Failure) -> Self {
         match &failure.halt {
             Some(words) => Self::new(SERVER_ERROR, words).because(Cause::Halted(words.clone())),
             None => Self::reverted(failure.reason().as_deref(), &failure.output),
         }
-    }
-
-    /// Returns ganache's error for a failed estimate.
-    pub(crate) fn failed_estimate(failure: &Failure) -> Self {
-        Self::from(ganache::estimate_failure(failure))
-            .because(Cause::AsGanache(failure.output.clone()))
     }
 
     fn with_data(code: i32, message: impl Into<String>, data: impl Serialize) -> Self {
@@ -248,10 +272,12 @@ impl RpcError {
 
     /// Returns the error for an invalid parameter. `problem` names its value.
     pub(crate) fn invalid_argument(index: usize, problem: impl AsRef<str>) -> Self {
+        let problem = problem.as_ref().to_owned();
         Self::new(
             INVALID_PARAMS,
-            format!("invalid argument {index}: {}", problem.as_ref()),
+            format!("invalid argument {index}: {problem}"),
         )
+        .because(Cause::InvalidArgument { index, problem })
     }
 
     /// Returns the error for invalid parameters, with a custom message.
@@ -274,6 +300,7 @@ impl RpcError {
             INVALID_PARAMS,
             format!("too many arguments, want at most {want}"),
         )
+        .because(Cause::TooManyArguments)
     }
 
     /// Returns a permanent error: the requested item does not exist, or the request is not possible.
@@ -308,11 +335,6 @@ impl RpcError {
             ),
             hash,
         )
-    }
-
-    /// Returns the error for a rejected transaction.
-    pub(crate) fn transaction_rejected(message: impl Into<String>) -> Self {
-        Self::new(TRANSACTION_REJECTED, message)
     }
 
     /// Returns the error for a limit of this server. A later retry may succeed.

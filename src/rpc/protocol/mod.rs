@@ -3,6 +3,7 @@
 //! *Invariant.* This layer is stateless and has no access to a node.
 
 pub(crate) mod block_size;
+pub(crate) mod conventions;
 pub(crate) mod error;
 pub(crate) mod format;
 pub(crate) mod jsonrpc;

@@ -148,8 +148,7 @@ pub(crate) async fn serve_where(
             remote_admin: config.remote_admin,
             anonymous: config.anonymous,
         },
-        like: config.like,
-        errors: config.errors,
+
         failures: config.failures,
         path: config.endpoint.clone(),
         identity: config.identity,
@@ -167,7 +166,7 @@ pub(crate) async fn serve_where(
         rules: rules(&config),
         faults: config.faults.clone(),
         restart: config.restart.take(),
-        ..Node::new(config.limits.clone(), host)
+        ..Node::new(config.limits.clone(), host).imitating(config.like, config.errors)
     };
     let mut printer = ExecutionPrinter::new(config.console.clone(), config.traces.clone());
     printer.stack_traces = config.stack_traces.take();

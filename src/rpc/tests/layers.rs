@@ -1,10 +1,12 @@
 //! Tests that each layer of the crate imports only from the layers below it.
 
 use praline_test_features::layers::{imports, root_names};
-use std::path::Path;
+use std::{collections::BTreeSet, path::Path};
 
 /// From the lowest to the highest.
-const LAYERS: [&str; 5] = ["protocol", "context", "methods", "endpoint", "server"];
+const LAYERS: [&str; 6] = [
+    "protocol", "context", "methods", "adapters", "endpoint", "server",
+];
 
 /// A node points back at the URLs that own it, for the methods that create them.
 const EXCEPTION: (&str, &str) = ("context/node.rs", "endpoint");
@@ -27,22 +29,74 @@ fn each_layer_imports_only_itself_and_those_below() {
 /// A write that bypassed `context/writes.rs` would lack the id that makes a repetition harmless.
 #[test]
 fn no_method_writes_to_a_backend_directly() {
-    let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("methods");
-    for (file, _) in imports(&dir) {
-        let source: String = std::fs::read_to_string(&file)
-            .unwrap()
-            .split_whitespace()
-            .collect();
-        for bypass in [
-            "backend.write",
-            "main.write",
-            "backend.fork(",
-            "backend.refresh(",
-            "_dump(&*call.backend",
-        ] {
-            assert!(!source.contains(bypass), "{}: {bypass}", file.display());
-        }
+    let bypasses = [
+        "backend.write",
+        "main.write",
+        "backend.fork(",
+        "backend.refresh(",
+        "_dump(&*call.backend",
+    ];
+    assert_eq!(
+        uses_in(&["methods", "adapters"], &bypasses),
+        BTreeSet::new()
+    );
+}
+
+/// Returns the uses of these pieces of code in some layers, outside their comments and tests.
+fn uses_in(layers: &[&str], pieces: &[&str]) -> BTreeSet<String> {
+    let (root, mut found) = (Path::new(env!("CARGO_MANIFEST_DIR")), BTreeSet::new());
+    for (file, _) in layers.iter().flat_map(|layer| imports(&root.join(layer))) {
+        let source = std::fs::read_to_string(&file).unwrap();
+        let product = source.split("#[cfg(test)]\nmod tests {").next().unwrap();
+        let lines = product
+            .lines()
+            .filter(|line| !line.trim_start().starts_with("//"));
+        let code: String = lines.flat_map(str::split_whitespace).collect();
+        let used = pieces.iter().filter(|piece| code.contains(**piece));
+        found.extend(used.map(|piece| format!("{}: {piece}", file.display())));
     }
+    found
+}
+
+#[test]
+fn only_the_adapters_ask_which_node_is_imitated() {
+    let questions = [
+        "Like::",
+        "Persona",
+        "node.like",
+        "node.errors",
+        "node.failures",
+        "ErrorProfile::Anvil",
+        "ErrorProfile::Ganache",
+        "ErrorProfile::Hardhat",
+    ];
+    for question in questions {
+        assert!(
+            !uses_in(&["adapters"], &[question]).is_empty(),
+            "{question}"
+        );
+    }
+    assert_eq!(
+        uses_in(&["protocol", "context", "methods", "endpoint"], &questions),
+        BTreeSet::new()
+    );
+}
+
+/// A reworded message would silently switch off the code that looks for it.
+#[test]
+fn no_code_reads_the_text_of_an_error() {
+    assert_eq!(
+        uses_in(&["adapters"], &[".message()", ".to_json()"]),
+        BTreeSet::new()
+    );
+    let comparisons = [
+        ".message()==",
+        ".message()!=",
+        ".message().contains(\"",
+        ".message().starts_with(",
+        ".message().strip_prefix(",
+    ];
+    assert_eq!(uses_in(&LAYERS, &comparisons), BTreeSet::new());
 }
 
 #[test]

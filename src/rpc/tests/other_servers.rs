@@ -166,7 +166,12 @@ async fn like_hardhat_an_increase_returns_the_offset_as_a_string() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn like_anvil_the_first_snapshot_is_0_and_the_first_price_2_gwei() {
-    let servers = like(Like::Anvil).await;
+    let mut spec = praline_chain::testing::spec(praline_chain::spec::Hardfork::LATEST);
+    std::sync::Arc::make_mut(&mut spec).local_mut().habits = Like::Anvil.persona().habits;
+    let servers = Servers::serving(&spec, crate::server::is_local, |config, _| {
+        config.like = Some(Like::Anvil);
+    })
+    .await;
     assert_eq!(
         servers.call(1, "eth_gasPrice", json!([])).await,
         "0x77359400"

@@ -50,7 +50,7 @@ async fn what_version_5_stored_without_a_check_is_read_again() {
     .unwrap();
     let keys = [0, 1].map(|nonce| FactKey::Account(account(nonce).0));
     assert_eq!(cache.read_facts(block, keys.to_vec()).await.1, keys[..1]);
-    assert_eq!(cache.response(block, vec![block]).await, None);
+    assert_eq!(cache.response(block, block).await, None);
 }
 
 #[tokio::test]
@@ -65,9 +65,6 @@ async fn forks_that_take_turns_do_not_read_their_files_again() {
         fs::remove_file(cache.path(block)).unwrap();
     }
     for block in blocks {
-        assert_eq!(
-            cache.response(block, vec![block]).await.as_deref(),
-            Some("1")
-        );
+        assert_eq!(cache.response(block, block).await.as_deref(), Some("1"));
     }
 }

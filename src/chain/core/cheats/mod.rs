@@ -3,6 +3,7 @@
 mod earlier;
 mod empty_blocks;
 pub mod finality;
+mod gas_limit;
 pub mod pruning;
 mod reorg;
 pub(crate) mod rewind;

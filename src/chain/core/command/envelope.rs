@@ -3,7 +3,7 @@
 //! [`Write`], [`Body`] and [`Cheat`] are released types and the log's format, so they never grow. A new
 //! kind is a variant of [`Extension`]. It reaches the leader as a [`Command`], and is logged in an [`Envelope`].
 
-use super::{Body, Cheat, CodecError, Entry, Intent, Write};
+use super::{Body, Cheat, CodecError, Entry, Intent, RuledCommand, Write, ruled::Subject};
 use crate::{
     Applied, ApplyError, BlockRules, Chain, Rejection,
     appendix::identity::Identity,
@@ -17,6 +17,7 @@ use crate::{
     policy::PolicyChange,
     refresh::Refresh,
     spec::habits::LoggedHabits,
+    transaction::SignedTransaction,
 };
 use alloy::primitives::{Address, B256, Bytes};
 use praline_types::LogPosition;
@@ -112,6 +113,23 @@ pub enum Extension {
     /// Asks the leader to keep a [memo](crate::memo) with the request. The log has only the outcomes that store it.
     #[doc(hidden)]
     Memo(Bytes),
+    /// Asks the leader to apply rules to a command. The log has only the resulting entries.
+    #[doc(hidden)]
+    Ruled(Box<RuledCommand>),
+    /// Adds transactions to the pool, where they replace others at any price. Only the leader makes
+    /// this entry.
+    #[doc(hidden)]
+    Replacements(Vec<Arc<SignedTransaction>>),
+    /// Does what [`Self::SetHabits`] and [`Self::SetBlockRules`] do, and leaves a new chain new.
+    #[doc(hidden)]
+    AdoptHabits(
+        #[serde(with = "crate::wire::json")] LoggedHabits,
+        BlockRules,
+    ),
+    /// Lets the next block go back to this time. It accompanies a rollback to a block from before
+    /// the clock was set back.
+    #[doc(hidden)]
+    KeepEarlierTime(u64),
 }
 
 /// A change that a node sends to the leader.
@@ -136,10 +154,15 @@ impl From<Extension> for Command {
 }
 
 impl Command {
-    /// Returns the write, unless the command is an extension.
+    /// Returns the write, unless the command is of a newer kind.
     pub fn as_write(&self) -> Option<&Write> {
         match self {
             Self::Write(write) => Some(write),
+            Self::Extension(Extension::Ruled(ruled))
+                if let Subject::Write(write) = &ruled.subject =>
+            {
+                Some(write)
+            }
             Self::Extension(_) => None,
         }
     }
@@ -217,9 +240,12 @@ impl Envelope {
     /// Returns whether applying the envelope may take more than some milliseconds.
     pub fn is_long(&self) -> bool {
         match &self.extension {
-            None | Some(Extension::SeparateSnapshots | Extension::SetBlockRules(_)) => {
-                self.entry.body.is_long()
-            }
+            None
+            | Some(
+                Extension::SeparateSnapshots
+                | Extension::SetBlockRules(_)
+                | Extension::KeepEarlierTime(_),
+            ) => self.entry.body.is_long(),
             Some(Extension::DropSnapshots { first, last }) => first != last,
             Some(
                 Extension::Prune { .. }
@@ -242,6 +268,9 @@ impl Envelope {
                 | Extension::KeepOutcomes(_)
                 | Extension::Intent(_)
                 | Extension::Memo(_)
+                | Extension::Ruled(_)
+                | Extension::Replacements(_)
+                | Extension::AdoptHabits(..)
                 | Extension::Catalogue(_),
             ) => false,
             Some(Extension::Policy(change)) => change.has_cheats(),
@@ -273,10 +302,16 @@ impl Chain {
             | Extension::SetHabits(_)
             | Extension::SetDefaultGasPrice(_)
             | Extension::Memo(_)
+            | Extension::AdoptHabits(..)
             | Extension::Contracts(_) => Ok(()),
-            Extension::Reorg(_) | Extension::FreeCodes(_) | Extension::KeepOutcomes(_) => Err(
-                Rejection::InvalidValue("only the leader makes this entry".to_owned()),
-            ),
+            Extension::Reorg(_)
+            | Extension::FreeCodes(_)
+            | Extension::KeepOutcomes(_)
+            | Extension::Ruled(_)
+            | Extension::Replacements(_)
+            | Extension::KeepEarlierTime(_) => Err(Rejection::InvalidValue(
+                "only the leader makes this entry".to_owned(),
+            )),
             Extension::Chaos(step) => self.check_chaos(step),
             Extension::Intent(intent) => intent.resolve(self, None).map(drop),
             Extension::Mocks(change) => self.check_mocks(change),
@@ -297,6 +332,21 @@ impl Chain {
         }
     }
 
+    /// Puts transactions in the place of pooled ones, and returns the hashes of those that fit.
+    fn replace_pooled(
+        &mut self,
+        transactions: &[Arc<SignedTransaction>],
+    ) -> Result<Vec<B256>, ApplyError> {
+        let mut admitted = Vec::new();
+        for transaction in transactions {
+            let nonce = self.nonce(transaction.sender)?;
+            if self.pool.replace(Arc::clone(transaction), nonce).is_ok() {
+                admitted.push(*transaction.hash());
+            }
+        }
+        Ok(admitted)
+    }
+
     /// Applies an envelope, as [`Chain::apply_with`] applies an entry.
     pub fn apply_envelope(
         &self,
@@ -309,14 +359,27 @@ impl Chain {
         let Some(extension) = envelope.extension.as_ref().filter(|_| !applied.skipped) else {
             return Ok(applied);
         };
-        let Applied { chain, changes, .. } = &mut applied;
+        let Applied {
+            chain,
+            changes,
+            admitted,
+            ..
+        } = &mut applied;
         match extension {
             Extension::Identity(identity) => chain.keep_identity(identity),
             Extension::Contracts(_)
             | Extension::Traces(_)
             | Extension::Notice(_)
             | Extension::Intent(_)
+            | Extension::Ruled(_)
             | Extension::Memo(_) => {}
+            Extension::Replacements(transactions) => {
+                admitted.extend(chain.replace_pooled(transactions)?);
+            }
+            Extension::AdoptHabits(habits, rules) => {
+                (chain.appendix.habits, chain.appendix.block_rules) = (*habits, *rules);
+            }
+            Extension::KeepEarlierTime(timestamp) => chain.record_increase(*timestamp),
             Extension::AccountCheats(cheats) => {
                 for cheat in cheats {
                     chain.apply_account_cheat(cheat, changes)?;

@@ -4,13 +4,17 @@
 //! function.
 
 mod codec;
+mod conditions;
 mod envelope;
 mod fork;
+mod growth;
 mod intent;
 pub mod load;
 pub(crate) mod origin;
 mod protocol;
+mod ruled;
 mod start;
+mod steps;
 
 use crate::{
     ChainPoint,
@@ -34,10 +38,16 @@ use std::sync::Arc;
 pub use codec::CodecError;
 pub use envelope::{Command, Envelope, Extension};
 pub use fork::{ForkBase, ForkPoint, LiveNetwork};
-#[doc(hidden)]
-pub use intent::Intent;
 pub use protocol::Requirement;
 pub use start::{SettingsChange, StartStep};
+#[doc(hidden)]
+pub use {
+    conditions::Conditions,
+    growth::Growth,
+    intent::Intent,
+    ruled::{Rule, RuledCommand, SendRule},
+    steps::{Moment, Step},
+};
 
 /// A change of the chain other than by transactions and mining, which clients request by its own method.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

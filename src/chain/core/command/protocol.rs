@@ -12,16 +12,21 @@
 //! | 4 | 0.4.0 |
 //! | 5 | 0.5.0 |
 //! | 6 | 0.6.0 |
+//! | 7 | 0.7.0 |
 //!
 //! *Invariant.* No match here has a wildcard arm, so a new variant does not compile before it has a protocol.
 
 #![deny(clippy::wildcard_enum_match_arm)]
 
 use super::{
-    Cheat, Command, Extension, ForkBase, Write,
+    Cheat, Command, Extension, ForkBase, Intent, Rule, SendRule, Write,
     load::{AccountChange, LoadPart, LoadStep},
 };
-use crate::{Rejection, block::BlockRecord, spec::Hardfork};
+use crate::{
+    Rejection,
+    block::BlockRecord,
+    spec::{Hardfork, habits::LoggedHabits},
+};
 use std::sync::Arc;
 
 /// The protocol that all members need for a command.
@@ -76,31 +81,33 @@ impl Requirement {
     }
 }
 
+fn of_write(write: &Write) -> Requirement {
+    match write {
+        // The leader chooses the body of a reorg by the members' protocol.
+        Write::Transaction(_)
+        | Write::Unsigned(_)
+        | Write::Mine { .. }
+        | Write::Import(_)
+        | Write::KvPut { .. }
+        | Write::Reorg { .. } => NONE,
+        Write::Cheat(cheat) => of_cheat(cheat),
+        Write::Load(part) => of_load(part),
+        Write::Permitted { .. } => PERMITTED,
+        Write::Fork { base, .. } => of_fork(base),
+        Write::Facts(_) | Write::Replay => FORK,
+        Write::LoadFirst { part, .. } => of_load(part).max(since(1, "load a dump at its start")),
+        Write::Start(_) => since(2, "record the steps of a start"),
+        Write::Remine { .. } => since(2, "make the reorgs of a chaos URL"),
+        Write::Token(_) => since(2, "keep tokens"),
+        Write::MineRange { .. } => since(2, "mine a range of empty blocks"),
+    }
+}
+
 impl Command {
     /// Returns the protocol that a member needs to understand the command and its entries.
     pub fn requirement(&self) -> Requirement {
         match self {
-            Self::Write(write) => match write {
-                // The leader chooses the body of a reorg by the members' protocol.
-                Write::Transaction(_)
-                | Write::Unsigned(_)
-                | Write::Mine { .. }
-                | Write::Import(_)
-                | Write::KvPut { .. }
-                | Write::Reorg { .. } => NONE,
-                Write::Cheat(cheat) => of_cheat(cheat),
-                Write::Load(part) => of_load(part),
-                Write::Permitted { .. } => PERMITTED,
-                Write::Fork { base, .. } => of_fork(base),
-                Write::Facts(_) | Write::Replay => FORK,
-                Write::LoadFirst { part, .. } => {
-                    of_load(part).max(since(1, "load a dump at its start"))
-                }
-                Write::Start(_) => since(2, "record the steps of a start"),
-                Write::Remine { .. } => since(2, "make the reorgs of a chaos URL"),
-                Write::Token(_) => since(2, "keep tokens"),
-                Write::MineRange { .. } => since(2, "mine a range of empty blocks"),
-            },
+            Self::Write(write) => of_write(write),
             Self::Extension(Extension::Identity(_)) => since(3, "keep the chain's identity"),
             Self::Extension(Extension::Traces(_)) => since(3, "load call traces"),
             Self::Extension(Extension::Contracts(_)) => since(3, "remember contracts"),
@@ -127,13 +134,25 @@ impl Command {
             Self::Extension(Extension::KeepOutcomes(_)) => since(4, "drop old outcomes"),
             Self::Extension(Extension::Catalogue(_)) => since(4, "run several chains"),
             Self::Extension(Extension::Refresh(_)) => since(4, "move a fork with its changes"),
-            Self::Extension(Extension::SetHabits(_)) => {
-                since(6, "imitate the blocks of another node")
+            Self::Extension(Extension::SetHabits(habits)) => of_habits(*habits),
+            Self::Extension(Extension::AdoptHabits(habits, _)) => {
+                of_habits(*habits).max(since(7, "imitate another node before the first write"))
+            }
+            Self::Extension(Extension::Ruled(ruled)) => ruled
+                .rules
+                .iter()
+                .map(of_rule)
+                .fold(ruled.plain().requirement(), Requirement::max),
+            Self::Extension(Extension::Replacements(_)) => {
+                since(7, "replace a transaction by its fee cap alone")
+            }
+            Self::Extension(Extension::KeepEarlierTime(_)) => {
+                since(7, "keep an earlier time at a rollback")
             }
             Self::Extension(Extension::SetDefaultGasPrice(_)) => {
                 since(6, "change the default gas price")
             }
-            Self::Extension(Extension::Intent(_)) => since(6, "compute a change as the leader"),
+            Self::Extension(Extension::Intent(intent)) => of_intent(intent),
             Self::Extension(Extension::Memo(_)) => since(6, "remember the result of a call"),
             Self::Extension(Extension::Policy(_)) => since(5, "change the settings of a chain"),
             Self::Extension(Extension::RefreshOnward(_)) => {
@@ -172,6 +191,10 @@ impl Command {
                 | Extension::SetDefaultGasPrice(_)
                 | Extension::Intent(_)
                 | Extension::Memo(_)
+                | Extension::Ruled(_)
+                | Extension::Replacements(_)
+                | Extension::AdoptHabits(..)
+                | Extension::KeepEarlierTime(_)
                 | Extension::Policy(_)
                 | Extension::Refresh(_)
                 | Extension::RefreshOnward(_),
@@ -182,6 +205,77 @@ impl Command {
         let protocol = self.requirement().protocol;
         let is_older = |write: &Write| Self::Write(write.clone()).requirement().protocol < protocol;
         writes.iter().all(is_older).then_some(writes)
+    }
+}
+
+/// An older member would ignore a habit that it does not know, and then build other blocks. The
+/// pattern names each field, so a new habit does not compile before it has a protocol.
+fn of_habits(habits: LoggedHabits) -> Requirement {
+    let LoggedHabits {
+        time_goes_back,
+        keeps_difficulty,
+        pays_no_reward,
+        has_hardhats_randomness,
+        reverts_gas_limit,
+        keeps_first_base_fee,
+    } = habits;
+    let protocols = [
+        (time_goes_back, 6),
+        (keeps_difficulty, 6),
+        (pays_no_reward, 6),
+        (has_hardhats_randomness, 6),
+        (reverts_gas_limit, 6),
+        (keeps_first_base_fee, 6),
+    ];
+    let needed = protocols
+        .into_iter()
+        .filter_map(|(is_on, protocol)| is_on.then_some(protocol));
+    since(
+        needed.fold(6, u32::max),
+        "imitate the blocks of another node",
+    )
+}
+
+fn of_intent(intent: &Intent) -> Requirement {
+    let protocol = match intent {
+        Intent::SetHead(_) | Intent::MineTo(_) | Intent::AddToSlot { .. } => 6,
+        Intent::ClearMocks | Intent::DropSnapshots(..) | Intent::AdoptHabits => 7,
+    };
+    since(protocol, "compute a change as the leader")
+}
+
+fn of_rule(rule: &Rule) -> Requirement {
+    match rule {
+        Rule::Send(
+            SendRule::EstimatesExactly
+            | SendRule::EstimatesSpentGas
+            | SendRule::SurvivesFailedEstimate
+            | SendRule::ServesAsEstimate
+            | SendRule::RaisesOutdatedGas(_)
+            | SendRule::CapsGas
+            | SendRule::CapsFeeAtGasPrice
+            | SendRule::CapsFeeForThreeBlocks
+            | SendRule::BidsByFeeCap
+            | SendRule::NeverWaits,
+        )
+        | Rule::OnlyIf(_)
+        | Rule::UnlessMined(_)
+        | Rule::Resends { .. }
+        | Rule::NonceOnlyRises
+        | Rule::NeedsLaterTimestamp
+        | Rule::AddsToSlots
+        | Rule::ZeroIntervalKeepsStep
+        | Rule::FirstBlockAtOnce
+        | Rule::KeepsOtherMiningMode
+        | Rule::StopsAllMining
+        | Rule::ResumesMining
+        | Rule::ThenMinesPool
+        | Rule::ThenMinesEmptyBlock
+        | Rule::ThenDropsOversized
+        | Rule::ThenRenewsGenesis
+        | Rule::AnswersWithHead
+        | Rule::AnswersWithTimeOffset
+        | Rule::AnswersIfImpersonated => since(7, "apply rules as the leader"),
     }
 }
 

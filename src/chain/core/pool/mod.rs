@@ -14,6 +14,7 @@ mod executable;
 mod l2;
 mod queue;
 mod ready;
+mod sending;
 #[cfg(test)]
 mod tests;
 pub mod validate;
@@ -392,6 +393,32 @@ impl Pool {
         self.index.remove(waiting.transaction.hash());
         self.bytes -= waiting.transaction.size();
         waiting.transaction
+    }
+
+    /// Returns whether a transaction pays too little to replace the one that has its nonce.
+    #[doc(hidden)]
+    pub fn is_underbid(&self, new: &SignedTransaction) -> bool {
+        let old = self.by_nonce(new.sender, new.nonce());
+        old.is_some_and(|old| !self.outbids(new, old))
+    }
+
+    /// Adds a transaction as [`Self::insert`] does, but replaces another one at any price.
+    #[doc(hidden)]
+    pub fn replace(
+        &mut self,
+        transaction: Arc<SignedTransaction>,
+        account_nonce: u64,
+    ) -> Result<(), Rejection> {
+        let old = self
+            .by_nonce(transaction.sender, transaction.nonce())
+            .map(|old| *old.hash());
+        let mut pool = self.clone();
+        if let Some(hash) = &old {
+            pool.remove(hash);
+        }
+        pool.insert(transaction, account_nonce)?;
+        *self = pool;
+        Ok(())
     }
 
     /// Returns whether `new` can replace `old`: every fee must be higher, and by at least the price bump. As in geth,

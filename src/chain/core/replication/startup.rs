@@ -146,15 +146,16 @@ impl Chain {
 
     /// Leaves the chain as new as it was `before` an extension whose effect a start would not remove.
     pub(crate) fn stay_new(&mut self, before: &Self, extension: &Extension) {
-        let is_policy = matches!(extension, Extension::Policy(change) if !change.has_cheats());
-        if !before.is_new() || !(is_policy || matches!(extension, Extension::Catalogue(_))) {
+        let is_setting = matches!(extension, Extension::Policy(change) if !change.has_cheats())
+            || matches!(extension, Extension::AdoptHabits(..));
+        if !before.is_new() || !(is_setting || matches!(extension, Extension::Catalogue(_))) {
             return;
         }
         self.startup.filling = before.startup.filling;
         let record = self.appendix.housekeeping.get_or_insert_default();
         record.entries += 1;
         record.newest = self.sessions.newest();
-        if is_policy && record.timeless_until == before.version {
+        if is_setting && record.timeless_until == before.version {
             record.timeless_until = self.version;
             self.settings.time_offset_seconds = before.settings.time_offset_seconds;
         }

@@ -14,6 +14,7 @@
 //! *Invariant.* All functions here are pure: the same context and request give the same result.
 
 mod access_list;
+mod default_gas;
 pub(super) mod estimate;
 pub(super) mod executor;
 pub(super) mod halt;
@@ -40,6 +41,8 @@ use revm::context::result::{ExecutionResult, Output};
 
 pub use access_list::create_access_list;
 pub use estimate::{Precision, estimate_gas, estimate_gas_to, estimate_gas_with_console};
+#[doc(hidden)]
+pub use {default_gas::default_gas, halt::HaltKind};
 
 /// The error of a call, with geth's message.
 #[derive(Debug, thiserror::Error)]

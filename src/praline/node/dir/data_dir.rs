@@ -45,8 +45,9 @@ use std::{
 };
 
 /// The format of a whole directory. It is raised before anything is written that an older version must not open.
-/// Format 3 has the log entries of version 0.2.0, and each later one those of the next version: format 7 is 0.6.0.
-const IDENTITY_FORMAT: u32 = 7;
+/// Format 3 has the log entries of version 0.2.0, and each later one those of the next version:
+/// format 8 is 0.7.0.
+const IDENTITY_FORMAT: u32 = 8;
 pub(super) const IDENTITY_FILE: &str = "cluster.json";
 /// The settings of the last start.
 pub(crate) const SETTINGS_FILE: &str = "settings.json";

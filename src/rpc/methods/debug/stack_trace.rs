@@ -7,7 +7,7 @@ use crate::{
         failures::{of_call, of_transaction},
     },
     methods::{
-        eth::persona_gas::complete_call,
+        eth::call_defaults::complete_call,
         forked::with_facts,
         table::{Method, methods},
     },

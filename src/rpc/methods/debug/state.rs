@@ -9,7 +9,7 @@ use crate::{
     },
     methods::table::{Method, methods},
     protocol::{
-        error::RpcError,
+        error::{Cause, RpcError},
         format::{Json, Object, write_data},
         params::{Argument, Number},
     },
@@ -169,7 +169,7 @@ async fn modified<B: Argument + Into<BlockId>>(
 /// Returns a mined block.
 fn mined(view: &View, id: BlockId) -> Result<Arc<BlockRecord>, RpcError> {
     if is_pending(id) {
-        return Err(RpcError::server("block #pending not found"));
+        return Err(RpcError::server("block #pending not found").because(Cause::UnknownBlock));
     }
     find_block(view, id)
 }

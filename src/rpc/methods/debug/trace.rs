@@ -13,7 +13,7 @@ use crate::{
         },
     },
     methods::{
-        eth::persona_gas::complete_call,
+        eth::call_defaults::complete_call,
         table::{Method, methods},
     },
     protocol::{
@@ -57,7 +57,7 @@ fn timeout(config: &TraceConfig) -> Result<Option<Duration>, RpcError> {
 async fn trace_transaction(call: Call, hash: B256, config: Option<TraceConfig>) -> RpcResult {
     let config = config
         .unwrap_or_default()
-        .in_form(call.node.persona().struct_logs);
+        .in_form(call.node.conventions.struct_logs);
     run_traced(&call, timeout(&config)?, move |view, limits, _| {
         let ((block, index), tracer) = (find_transaction(view, hash, limits)?, &config.tracer);
         with_tracer(
@@ -117,7 +117,7 @@ async fn trace_block<B: Argument + Into<BlockId>>(
     let id = block.into();
     let config = config
         .unwrap_or_default()
-        .in_form(call.node.persona().struct_logs);
+        .in_form(call.node.conventions.struct_logs);
     run_traced(&call, timeout(&config)?, move |view, limits, _| {
         let traced = |block: &TracedBlock<'_>| {
             Ok(trace::trace_block(block, &config.tracer, limits).map(Json::raw)?)
@@ -135,7 +135,7 @@ async fn trace_raw_block(call: Call, bytes: Bytes, config: Option<TraceConfig>) 
     let limit = call.node.limits.block_transactions(call.group());
     let config = config
         .unwrap_or_default()
-        .in_form(call.node.persona().struct_logs);
+        .in_form(call.node.conventions.struct_logs);
     run_traced(&call, timeout(&config)?, move |view, limits, server| {
         let traced = |block: &TracedBlock<'_>| {
             Ok(trace::trace_block(block, &config.tracer, limits).map(Json::raw)?)
@@ -242,7 +242,7 @@ async fn trace_call(
     config: Option<TraceCallConfig>,
 ) -> RpcResult {
     let (id, mut config) = (block.unwrap_or_default(), config.unwrap_or_default());
-    config.trace = config.trace.in_form(call.node.persona().struct_logs);
+    config.trace = config.trace.in_form(call.node.conventions.struct_logs);
     if is_pending(id) && config.tx_index.is_some() {
         return Err(RpcError::server(
             "`txIndex` needs a mined block, not `pending`",

@@ -3,22 +3,16 @@
 use super::outcome::{flag, unexpected};
 use crate::{
     context::call::{Call, RpcResult},
-    methods::{
-        forked::with_facts,
-        table::{Method, methods},
-    },
+    methods::table::{Method, methods},
     protocol::{
-        error::RpcError,
         format::Json,
-        like::Results,
         params::{Number, Slot, Word},
     },
 };
 use alloy::primitives::{Address, B256, Bytes, U256};
 use praline_chain::{
     Chain,
-    command::{Cheat, Outcome},
-    view::View,
+    command::{Cheat, Outcome, Rule},
 };
 use std::sync::Arc;
 
@@ -57,82 +51,35 @@ impl Call {
         Ok(self.nothing())
     }
 
-    /// Applies a cheat that changes an account.
-    async fn change(&self, cheat: Cheat) -> RpcResult {
-        self.cheat(cheat).await?;
-        // ganache's block is empty, so it must not take waiting transactions along.
-        if self.node.persona().mines_changes
-            && self.is_of_evm()
-            && self.backend.local().pool().is_empty()
-        {
-            self.mine(1, None, None).await?;
-        }
-        Ok(self.nothing())
-    }
-
-    pub(super) fn results(&self) -> Results {
-        self.node.persona().results
-    }
-
-    /// Returns whether Hardhat's method was called, and its result is wanted.
+    /// Returns whether Hardhat's method was called.
     fn has_hardhats_result(&self) -> bool {
-        self.method.starts_with("hardhat_") && self.results() != Results::Anvil
+        self.method.starts_with("hardhat_")
     }
 
     /// Returns the result of a cheat that yields no value: `true` for Hardhat and ganache, `null` for anvil.
     pub(super) fn nothing(&self) -> Json {
-        let is_true = match self.results() {
-            Results::Hardhat if self.is_of_evm() => true,
-            Results::Anvil if self.method == "evm_setAccountNonce" => false,
-            _ => {
-                self.has_hardhats_result() || (self.is_of_evm() && self.method.contains("Account"))
-            }
-        };
-        if is_true {
+        let is_of_ganache = self.method.starts_with("evm_") && self.method.contains("Account");
+        if self.has_hardhats_result() || is_of_ganache {
             Json::bool(true)
         } else {
             Json::null()
         }
     }
-
-    /// Returns the chain, if the imitated node guards its pool against this method.
-    async fn guarded(&self) -> Result<Option<Arc<Chain>>, RpcError> {
-        if self.node.persona().guards_pool && self.has_hardhats_result() {
-            return self.chain().await.map(Some);
-        }
-        Ok(None)
-    }
 }
 
 /// Mines a number of blocks with an interval in seconds.
 async fn mine(
-    call: Call,
+    mut call: Call,
     count: Option<Number<u64>>,
     interval_seconds: Option<Number<u64>>,
 ) -> RpcResult {
     let count = count.map_or(1, |count| count.0);
-    let mut interval_seconds = interval_seconds.map(|seconds| seconds.0);
+    let interval_seconds = interval_seconds.map(|seconds| seconds.0);
     // viem sends 0 if the user names no interval, and anvil then keeps a fixed step.
-    if call.node.persona().interval_leads
-        && interval_seconds == Some(0)
-        && call
-            .chain()
-            .await?
-            .settings()
-            .block_timestamp_interval
-            .is_some()
-    {
-        interval_seconds = None;
+    if interval_seconds == Some(0) {
+        call = call.with_rule(Rule::ZeroIntervalKeepsStep);
     }
-    let mut first = None;
-    if !call.node.persona().interval_leads && call.has_hardhats_result() {
-        let chain = call.chain().await?;
-        interval_seconds = (count > 1).then_some(interval_seconds.unwrap_or(1));
-        if count > 1 && chain.settings().next_block_timestamp.is_none() {
-            first = Some(chain.mining_timestamp(call.backend.now_ms())?);
-        }
-    }
-    call.mine(count, interval_seconds, first).await?;
+    call.mine(count, interval_seconds, None).await?;
     Ok(call.nothing())
 }
 
@@ -141,7 +88,7 @@ pub(super) async fn set_balance(
     address: Address,
     Number(balance): Number<U256>,
 ) -> RpcResult {
-    call.change(Cheat::SetBalance { address, balance }).await
+    call.done(Cheat::SetBalance { address, balance }).await
 }
 
 async fn add_balance(call: Call, address: Address, Number(amount): Number<U256>) -> RpcResult {
@@ -149,7 +96,7 @@ async fn add_balance(call: Call, address: Address, Number(amount): Number<U256>)
 }
 
 pub(super) async fn set_code(call: Call, address: Address, code: Bytes) -> RpcResult {
-    call.change(Cheat::SetCode { address, code }).await
+    call.done(Cheat::SetCode { address, code }).await
 }
 
 pub(super) async fn set_nonce(
@@ -157,20 +104,7 @@ pub(super) async fn set_nonce(
     address: Address,
     Number(nonce): Number<u64>,
 ) -> RpcResult {
-    if let Some(chain) = call.guarded().await? {
-        if !chain.pool().is_empty() {
-            let message = "Cannot set account nonce when the transaction pool is not empty";
-            return Err(RpcError::internal(message));
-        }
-        let read = |call: Call| async move { Ok(call.chain().await?.nonce(address)?) };
-        let current = with_facts(&call, None, read).await?;
-        if nonce < current {
-            return Err(RpcError::server(format!(
-                "New nonce ({nonce}) must not be smaller than the existing nonce ({current})"
-            )));
-        }
-    }
-    call.change(Cheat::SetNonce { address, nonce }).await
+    call.done(Cheat::SetNonce { address, nonce }).await
 }
 
 /// Writes a storage slot. anvil, Hardhat and ganache all return `true`.
@@ -186,7 +120,7 @@ pub(super) async fn set_storage_at(
         slot,
         value,
     };
-    call.change(cheat).await?;
+    call.done(cheat).await?;
     Ok(Json::bool(true))
 }
 
@@ -201,19 +135,7 @@ async fn impersonate(call: Call, address: Address) -> RpcResult {
     call.done(cheat).await
 }
 
-/// Hardhat returns whether the account was impersonated.
 async fn stop_impersonating(call: Call, address: Address) -> RpcResult {
-    if call.results() == Results::Hardhat
-        && call.has_hardhats_result()
-        && !call
-            .chain()
-            .await?
-            .settings()
-            .impersonated
-            .contains(&address)
-    {
-        return Ok(Json::bool(false));
-    }
     call.done(Cheat::StopImpersonating { address }).await
 }
 
@@ -256,12 +178,6 @@ async fn remove_timestamp_interval(call: Call) -> RpcResult {
 /// Drops a transaction. anvil returns the hash, or `null` for an unknown transaction; Hardhat returns `true` or
 /// `false`.
 async fn drop_transaction(call: Call, hash: B256) -> RpcResult {
-    let is_mined = move |view: &View| Ok(view.transaction(hash)?.is_some());
-    if call.guarded().await?.is_some() && call.run_on_view(is_mined).await? {
-        return Err(RpcError::invalid_params(format!(
-            "Transaction {hash} cannot be dropped because it's already mined"
-        )));
-    }
     match call.cheat(Cheat::DropTransaction { hash }).await? {
         Outcome::Removed(removed) if call.has_hardhats_result() => {
             Ok(Json::bool(removed.is_some()))

@@ -135,7 +135,7 @@ async fn load_state(call: Call, bytes: Bytes) -> RpcResult {
     };
     let dump = call.run(work).await?;
     let had_snapshots = has_snapshots(&call.backend.local());
-    if call.node.persona().merges_dumps {
+    if call.node.conventions.merges_dumps {
         merge_dump(&call.writer()?, &dump).await?;
     } else {
         load_dump(&call.writer()?, &dump).await?;

@@ -25,7 +25,7 @@ use alloy::{
     sol_types::{SolCall as _, SolValue as _},
 };
 use praline_chain::{
-    command::{Cheat, Extension, Intent},
+    command::Cheat,
     evm::call::{CallContext, call as run_call, create_access_list},
     view::View,
 };
@@ -57,18 +57,19 @@ async fn deal(
     token: Address,
     Number(balance): Number<U256>,
 ) -> RpcResult {
-    set_balance(&call, token, account, Amount::Exact(balance)).await?;
-    Ok(call.nothing())
+    call.done(balance_change(&call, token, account, Amount::Exact(balance)).await?)
+        .await
 }
 
-pub(super) async fn set_balance(
+/// Returns the cheat for a balance. With [`Amount::Added`], its value is the amount to add.
+pub(super) async fn balance_change(
     call: &Call,
     token: Address,
     account: Address,
     amount: Amount,
-) -> Result<(), RpcError> {
+) -> Result<Cheat, RpcError> {
     let input = balanceOfCall { account }.abi_encode();
-    write(call, token, input.into(), amount, "balance").await
+    slot_change(call, token, input.into(), amount, "balance").await
 }
 
 async fn set_allowance(
@@ -79,25 +80,19 @@ async fn set_allowance(
     Number(allowance): Number<U256>,
 ) -> RpcResult {
     let input = allowanceCall { owner, spender }.abi_encode();
-    write(
-        &call,
-        token,
-        input.into(),
-        Amount::Exact(allowance),
-        "allowance",
-    )
-    .await?;
-    Ok(call.nothing())
+    let amount = Amount::Exact(allowance);
+    call.done(slot_change(&call, token, input.into(), amount, "allowance").await?)
+        .await
 }
 
-/// Writes the slot that the token reads for `input`.
-async fn write(
+/// Returns the cheat for the slot that the token reads for `input`.
+async fn slot_change(
     call: &Call,
     token: Address,
     input: Bytes,
     amount: Amount,
     what: &str,
-) -> Result<(), RpcError> {
+) -> Result<Cheat, RpcError> {
     let call_gas = call.node.limits.call_gas.of(call.group());
     let hint = json!({ "to": token, "data": input }).to_string();
     let find = move |view: &View| {
@@ -115,25 +110,15 @@ async fn write(
         // This is anvil's text.
         RpcError::server(format!("Unable to set ERC20 {what}, no slot found"))
     })?;
-    let written = match amount {
-        Amount::Added(amount) => {
-            call.write(Extension::Intent(Intent::AddToSlot {
-                address: token,
-                slot,
-                amount,
-            }))
-            .await
-        }
-        _ => {
-            call.cheat(Cheat::SetStorageAt {
-                address: token,
-                slot,
-                value,
-            })
-            .await
-        }
+    let value = match amount {
+        Amount::Added(amount) => amount,
+        Amount::Exact(_) | Amount::Max => value,
     };
-    written.map(drop)
+    Ok(Cheat::SetStorageAt {
+        address: token,
+        slot,
+        value,
+    })
 }
 
 /// Finds the slot that determines the result of a call, and returns it with its new value.

@@ -10,7 +10,6 @@ use crate::{
     protocol::{
         error::RpcError,
         format::{self, BlockBody, Json, Object},
-        like::{MiningModes, Results},
         params::{Anything, Argument, Fields, Input, Number, Seconds},
         response::too_large,
     },
@@ -19,10 +18,7 @@ use alloy::{
     eips::BlockId,
     primitives::{Address, Bytes},
 };
-use praline_chain::{
-    Rejection,
-    command::{Cheat, Outcome, Write},
-};
+use praline_chain::command::{Cheat, Outcome, Rule, Write};
 
 pub(super) const METHODS: &[Method] = methods![
     cheat "evm_mine" => mine;
@@ -110,10 +106,7 @@ impl Call {
 /// Returns zero in all cases.
 async fn mine(call: Call, options: Option<MineOptions>) -> RpcResult {
     mine_blocks(&call, options).await?;
-    Ok(Json::text(match call.results() {
-        Results::Hardhat => "0",
-        _ => "0x0",
-    }))
+    Ok(Json::text("0x0"))
 }
 
 /// Mines, and returns the complete blocks.
@@ -156,10 +149,7 @@ async fn seconds(call: &Call, cheat: Cheat) -> Result<i128, RpcError> {
 /// Returns the total offset of the chain's clock.
 async fn increase_time(call: Call, more: i128) -> RpcResult {
     let offset = seconds(&call, Cheat::IncreaseTime { seconds: more }).await?;
-    Ok(match call.results() {
-        Results::Hardhat => Json::text(&offset.to_string()),
-        _ => Json::number(offset),
-    })
+    Ok(Json::number(offset))
 }
 
 /// The value from which a time is in milliseconds, as in ganache. In seconds it would be in the year 5138.
@@ -178,95 +168,34 @@ async fn set_time(call: Call, Number(time): Number<u64>) -> RpcResult {
 }
 
 async fn set_next_timestamp(call: Call, Number(timestamp): Number<u64>) -> RpcResult {
-    check_timestamp(&call, timestamp).await?;
-    call.cheat(Cheat::SetNextBlockTimestamp { timestamp })
-        .await?;
-    Ok(match call.results() {
-        Results::Hardhat if call.is_of_evm() => Json::text(&timestamp.to_string()),
-        _ => call.nothing(),
-    })
-}
-
-/// Refuses the parent's own time, if the imitated node does.
-async fn check_timestamp(call: &Call, got: u64) -> Result<(), RpcError> {
-    if !call.node.persona().needs_later_timestamps {
-        return Ok(());
-    }
-    let chain = call.chain().await?;
-    let previous = chain.head().header.timestamp;
-    let may_share = chain.shares_seconds() || chain.wanted_block_rules(&[]).shares_seconds;
-    if got == previous && !may_share {
-        return Err(Rejection::TimestampInPast { got, previous }.into());
-    }
-    Ok(())
-}
-
-impl Call {
-    /// Returns whether the method's name begins with `evm_`. Its twin in `anvil_` keeps anvil's meaning.
-    pub(super) fn is_of_evm(&self) -> bool {
-        self.method.starts_with("evm_")
-    }
-
-    fn mining_modes(&self) -> MiningModes {
-        match self.node.persona().mining {
-            MiningModes::Independent if !self.is_of_evm() => MiningModes::Exclusive,
-            modes => modes,
-        }
-    }
+    call.done(Cheat::SetNextBlockTimestamp { timestamp }).await
 }
 
 async fn set_automine(call: Call, enabled: bool) -> RpcResult {
-    let interval_ms = match call.mining_modes() {
-        MiningModes::Independent if enabled => call.chain().await?.settings().interval_mining_ms,
-        _ => 0,
-    };
-    let cheat = match interval_ms {
-        0 => Cheat::SetAutomine { enabled },
-        _ => Cheat::SetMixedMining { interval_ms },
-    };
-    call.cheat(cheat).await?;
+    call.cheat(Cheat::SetAutomine { enabled }).await?;
     if enabled {
-        waiting::after_automine(&call).await?;
+        waiting::watch_pool(&call);
     }
     Ok(call.nothing())
 }
 
-/// A mining interval.
-enum Interval {
-    /// In thousandths of its unit: anvil's seconds, or Hardhat's milliseconds.
-    Fixed(u64),
-    /// The lower bound of Hardhat's range, in milliseconds.
-    Range(u64),
-}
+/// A mining interval in milliseconds, from anvil's seconds or the lower bound of Hardhat's range.
+struct Interval(u64);
 
 impl Argument for Interval {
     fn read(json: Input<'_>) -> Result<Self, String> {
         if !json.starts_with('[') {
-            return Seconds::read(json).map(|Seconds(thousandths)| Self::Fixed(thousandths));
+            return Seconds::read(json).map(|Seconds(ms)| Self(ms));
         }
         let range: Vec<Number<u64>> = Vec::read(json)?;
         match range.as_slice() {
-            [Number(lower), _] => Ok(Self::Range(*lower)),
+            [Number(lower), _] => Ok(Self(*lower)),
             _ => Err(format!("{} numbers; a range has two", range.len())),
         }
     }
 }
 
-async fn set_interval_mining(call: Call, interval: Interval) -> RpcResult {
-    let modes = call.mining_modes();
-    let interval_ms = match (interval, modes) {
-        (Interval::Fixed(thousandths), MiningModes::Independent) => thousandths.div_ceil(1000),
-        (Interval::Fixed(ms) | Interval::Range(ms), _) => ms,
-    };
-    match (modes, interval_ms) {
-        (MiningModes::Independent, 1..) if call.chain().await?.settings().automine => {
-            return call.done(Cheat::SetMixedMining { interval_ms }).await;
-        }
-        (MiningModes::Replacing, 0) => {
-            call.cheat(Cheat::SetAutomine { enabled: false }).await?;
-        }
-        _ => {}
-    }
+async fn set_interval_mining(call: Call, Interval(interval_ms): Interval) -> RpcResult {
     call.done(Cheat::SetIntervalMining { interval_ms }).await
 }
 
@@ -282,19 +211,17 @@ async fn set_block_gas_limit(call: Call, Number(gas_limit): Number<u64>) -> RpcR
 
 /// Enables automine (ganache). The number of threads has no effect.
 async fn miner_start(call: Call, _threads: Option<Anything>) -> RpcResult {
-    let was_stopped = !call.chain().await?.settings().automine;
-    call.cheat(Cheat::SetAutomine { enabled: true }).await?;
-    if was_stopped && call.node.persona().mines_changes {
-        call.mine(1, None, None).await?;
-    }
-    waiting::after_automine(&call).await?;
+    set_automine(call, true).await?;
     Ok(Json::bool(true))
 }
 
 /// Disables automine and interval mining until `miner_start`.
 async fn miner_stop(call: Call) -> RpcResult {
-    call.cheat(Cheat::SetAutomine { enabled: false }).await?;
-    accepted(&call, Cheat::SetIntervalMining { interval_ms: 0 }).await
+    accepted(
+        &call.with_rule(Rule::StopsAllMining),
+        Cheat::SetAutomine { enabled: false },
+    )
+    .await
 }
 
 async fn miner_set_gas_price(call: Call, Number(price): Number<u128>) -> RpcResult {

@@ -6,7 +6,7 @@ use crate::{
         call::{Call, RpcResult},
     },
     methods::{
-        eth::{fees::suggested_price, web3},
+        eth::web3,
         table::{Method, methods},
     },
     protocol::format::{Json, write_data},
@@ -69,7 +69,7 @@ async fn node_info(call: Call) -> RpcResult {
             o.quantity("baseFee", chain.next_base_fee());
             o.number("chainId", chain.settings().chain_id);
             o.quantity("gasLimit", chain.settings().block_gas_limit);
-            o.quantity("gasPrice", suggested_price(&chain, call.node.persona()));
+            o.quantity("gasPrice", chain.suggested_gas_price());
         });
         o.object("forkConfig", |o| {
             let upstream = call.backend.upstream().filter(|_| chain.fork().is_some());
@@ -133,7 +133,6 @@ async fn metadata(call: Call) -> RpcResult {
         }
         o.object("snapshots", |o| {
             for (id, number, hash) in chain.live_snapshots() {
-                let id = id - call.node.persona().snapshot_id_shift;
                 o.list(&format!("0x{id:x}"), |list| {
                     list.next().extend_from_slice(number.to_string().as_bytes());
                     write_data(list.next(), hash.as_slice());

@@ -10,7 +10,7 @@ use crate::{
 };
 use alloy::primitives::{Address, Bytes};
 use praline_chain::{
-    command::Extension,
+    command::{Extension, Intent},
     mocks::{Mock, MockChange, mocks_at},
 };
 
@@ -39,18 +39,14 @@ async fn mock_revert(call: Call, address: Address, prefix: Bytes, output: Bytes)
     write(&call, MockChange::Set(address, mock)).await
 }
 
-/// Without an address, clears the mocks that the chain has when the call begins.
+/// Without an address, clears all mocks.
 async fn clear(call: Call, address: Option<Address>) -> RpcResult {
-    let addresses = if let Some(address) = address {
-        vec![address]
-    } else {
-        let chain = call.backend.read().await?;
-        call.run(move || Ok(chain.mocked_addresses())).await?
-    };
-    if addresses.is_empty() {
-        return Ok(call.nothing());
-    }
-    write(&call, MockChange::Clear(addresses)).await
+    call.write(match address {
+        Some(address) => Extension::Mocks(MockChange::Clear(vec![address])),
+        None => Extension::Intent(Intent::ClearMocks),
+    })
+    .await?;
+    Ok(call.nothing())
 }
 
 /// Returns `[{address, dataPrefix, data, reverts}]`, of one address or of all.

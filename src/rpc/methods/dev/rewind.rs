@@ -116,13 +116,6 @@ async fn rollback(call: Call, depth: Option<Number<u64>>) -> RpcResult {
 
 /// Removes the blocks after `number`.
 async fn set_head(call: Call, Number(number): Number<u64>) -> RpcResult {
-    let head = call.chain().await?.head().header.number;
-    if number > head {
-        return Err(RpcError::invalid_argument(
-            0,
-            format!("block {number} is after the newest block {head}"),
-        ));
-    }
     call.write(Extension::Intent(Intent::SetHead(number)))
         .await?;
     Ok(Json::null())

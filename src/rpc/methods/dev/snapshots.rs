@@ -11,7 +11,7 @@ use crate::{
 };
 use praline_chain::{
     DROP_SNAPSHOTS, SNAPSHOTS_MAX,
-    command::{Cheat, Extension, Outcome},
+    command::{Cheat, Extension, Intent, Outcome},
 };
 
 pub(super) const METHODS: &[Method] = methods![
@@ -33,14 +33,13 @@ async fn snapshot(call: Call) -> RpcResult {
         Cheat::FurtherSnapshot
     };
     match call.cheat(cheat).await? {
-        Outcome::Snapshot(id) => Ok(Json::quantity(id - call.node.persona().snapshot_id_shift)),
+        Outcome::Snapshot(id) => Ok(Json::quantity(id)),
         outcome => Err(unexpected(&outcome)),
     }
 }
 
 /// Returns `false` for an unknown id.
 async fn revert(call: Call, Number(id): Number<u64>) -> RpcResult {
-    let id = id.saturating_add(call.node.persona().snapshot_id_shift);
     flag(call.cheat(Cheat::Revert { id }).await?)
 }
 
@@ -65,19 +64,13 @@ async fn drop_snapshot(
     Number(id): Number<u64>,
     options: Option<DropOptions>,
 ) -> RpcResult {
-    let id = id.saturating_add(call.node.persona().snapshot_id_shift);
     let (first, last) = if options.unwrap_or_default().before {
         (0, id.saturating_sub(1))
     } else {
         (id, id)
     };
-    let chain = call.backend.read().await?;
-    let exists = chain
-        .live_snapshots()
-        .any(|(id, ..)| (first..=last).contains(&id));
-    if exists {
-        let extension = Extension::DropSnapshots { first, last };
-        call.write(extension).await?;
-    }
-    Ok(Json::bool(exists))
+    flag(
+        call.write(Extension::Intent(Intent::DropSnapshots(first, last)))
+            .await?,
+    )
 }

@@ -1,10 +1,7 @@
 //! Tenderly's cheats. On Tenderly, each state change is a transaction, whose hash is the result. Here a cheat creates
 //! neither a transaction nor a block, so the result is the hash of the latest block.
 
-use super::{
-    anvil,
-    erc20::{self, Amount},
-};
+use super::erc20::{self, Amount};
 use crate::{
     context::call::{Call, RpcResult},
     methods::{
@@ -20,7 +17,7 @@ use alloy::{
     eips::BlockId,
     primitives::{Address, Bytes, U256},
 };
-use praline_chain::command::{Cheat, Extension};
+use praline_chain::command::{Cheat, Command, Extension, Outcome, Rule, Write};
 
 pub(super) const METHODS: &[Method] = methods![
     cheat "tenderly_setBalance" => set_balance;
@@ -75,8 +72,7 @@ async fn change_all(
     cheat: impl Fn(Address) -> Cheat,
 ) -> RpcResult {
     let cheats = accounts.0.into_iter().map(cheat).collect();
-    call.write(Extension::AccountCheats(cheats)).await?;
-    head_hash(call).await
+    write(call, Extension::AccountCheats(cheats)).await
 }
 
 async fn set_token_balance(
@@ -94,7 +90,13 @@ async fn add_token_balance(
     accounts: Accounts,
     Number(amount): Number<U256>,
 ) -> RpcResult {
-    fund(&call, token, accounts, Amount::Added(amount)).await
+    fund(
+        &call.with_rule(Rule::AddsToSlots),
+        token,
+        accounts,
+        Amount::Added(amount),
+    )
+    .await
 }
 
 async fn set_max_token_balance(call: Call, token: Address, accounts: Accounts) -> RpcResult {
@@ -102,20 +104,28 @@ async fn set_max_token_balance(call: Call, token: Address, accounts: Accounts) -
 }
 
 async fn fund(call: &Call, token: Address, accounts: Accounts, amount: Amount) -> RpcResult {
+    let mut cheats = Vec::new();
     for account in accounts.0 {
-        erc20::set_balance(call, token, account, amount).await?;
+        cheats.push(erc20::balance_change(call, token, account, amount).await?);
     }
-    head_hash(call).await
+    write(call, Extension::AccountCheats(cheats)).await
 }
 
 async fn set_code(call: Call, address: Address, code: Bytes) -> RpcResult {
-    call.cheat(Cheat::SetCode { address, code }).await?;
-    head_hash(&call).await
+    write(&call, Write::Cheat(Cheat::SetCode { address, code })).await
 }
 
-async fn set_storage_at(call: Call, address: Address, slot: Slot, value: Word) -> RpcResult {
-    anvil::set_storage_at(call.clone(), address, slot, value).await?;
-    head_hash(&call).await
+async fn set_storage_at(call: Call, address: Address, Slot(slot): Slot, value: Word) -> RpcResult {
+    let value = value.0.into();
+    write(
+        &call,
+        Write::Cheat(Cheat::SetStorageAt {
+            address,
+            slot,
+            value,
+        }),
+    )
+    .await
 }
 
 /// Returns the timestamp as a JSON number.
@@ -126,6 +136,7 @@ async fn set_next_timestamp(call: Call, Number(timestamp): Number<u64>) -> RpcRe
 }
 
 async fn increase_blocks(call: Call, Number(count): Number<u64>) -> RpcResult {
+    let call = call.with_rule(Rule::AnswersWithHead);
     call.mine(count, None, None).await?;
     head_hash(&call).await
 }
@@ -135,6 +146,18 @@ async fn latest(call: Call) -> RpcResult {
     blocks::block(call, BlockId::latest(), None).await
 }
 
+async fn write(call: &Call, command: impl Into<Command>) -> RpcResult {
+    call.clone()
+        .with_rule(Rule::AnswersWithHead)
+        .write(command)
+        .await?;
+    head_hash(call).await
+}
+
 async fn head_hash(call: &Call) -> RpcResult {
-    Ok(Json::data(call.chain().await?.head().hash))
+    Ok(Json::data(match call.outcome() {
+        Some(Outcome::Transaction(head)) => head,
+        // The call had nothing to write, or a member of an older version has written for it.
+        _ => call.chain().await?.head().hash,
+    }))
 }

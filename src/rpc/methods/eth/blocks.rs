@@ -128,9 +128,9 @@ pub(crate) async fn block<B: Argument + Into<BlockId>>(
     call.run_if(is_long, write).await
 }
 
-/// Returns the total difficulty at a block, if the persona shows it.
+/// Returns the total difficulty at a block, if the node shows it.
 async fn total_difficulty(call: &Call, block: &Arc<BlockRecord>) -> Result<Option<U256>, RpcError> {
-    if !call.node.persona().shows_total_difficulty {
+    if !call.node.conventions.shows_total_difficulty {
         return Ok(None);
     }
     let (view, block) = (call.view().await?, Arc::clone(block));
@@ -172,7 +172,8 @@ async fn receipts(call: Call, block: BlockId) -> RpcResult {
         let chain = context.backend.local();
         Ok(format::receipts(
             record,
-            format::Pricing::of(chain.spec(), record).like(context.node.persona()),
+            format::Pricing::of(chain.spec(), record)
+                .extended(context.node.conventions.extends_receipts),
         ))
     })
     .await

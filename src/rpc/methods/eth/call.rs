@@ -1,6 +1,6 @@
 //! Read-only calls: `eth_call`, `eth_estimateGas`, `eth_createAccessList`.
 
-use super::persona_gas;
+use super::call_defaults;
 use crate::{
     context::{
         call::{Call, RpcResult},
@@ -11,7 +11,7 @@ use crate::{
     },
     methods::table::{FromParam, Method, Parameter, methods},
     protocol::{
-        error::{ErrorProfile, RpcError},
+        error::{Cause, RpcError},
         format::{Json, access_list},
         params::{CallRequest, Fields, Params},
     },
@@ -62,7 +62,7 @@ async fn run_at<T: Send + 'static>(
     named_gas: Option<u64>,
     run: impl FnOnce(&CallContext<'_>) -> Result<T, RpcError> + Send + 'static,
 ) -> Result<T, RpcError> {
-    let call_gas = persona_gas::call_gas(call, named_gas);
+    let call_gas = call_defaults::call_gas(call, named_gas);
     call.run_on_view(move |view| at(view, id, call_gas, run))
         .await
 }
@@ -83,7 +83,7 @@ async fn run_low_gas(
     let result = at(
         &view,
         id,
-        persona_gas::call_gas(call, request.gas),
+        call_defaults::call_gas(call, request.gas),
         |context| Ok(call::call_briefly(context, request, state)),
     )?;
     Ok(result.transpose()?)
@@ -96,14 +96,14 @@ async fn eth_call(
     state: Option<StateOverride>,
     CallBlock(block): CallBlock,
 ) -> RpcResult {
-    persona_gas::check_call(&call, &request).await?;
+    call_defaults::check_call(&call, &request).await?;
     let asked = TracedCall {
         request,
         state,
         block,
     };
     let id = id.unwrap_or_default();
-    let asked = Arc::new(persona_gas::complete_call(&call, asked, id).await?);
+    let asked = Arc::new(call_defaults::complete_call(&call, asked, id).await?);
     match run_call(&call, Arc::clone(&asked), id).await {
         Err(error) => Err(report_call(&call, asked, id, error).await),
         Ok(output) => {
@@ -149,8 +149,8 @@ async fn estimate_gas(
     state: Option<StateOverride>,
     CallBlock(block): CallBlock,
 ) -> RpcResult {
-    persona_gas::check_call(&call, &request).await?;
-    persona_gas::default_sender(&call, &mut request);
+    call_defaults::check_call(&call, &request).await?;
+    call_defaults::default_sender(&call, &mut request);
     if request.from.is_none() && request.value.is_some_and(|value| !value.is_zero()) {
         // A price would limit the estimate to the sender's balance, and the client has not chosen a sender yet.
         request.gas_price = None;
@@ -173,16 +173,22 @@ async fn estimate_gas(
 }
 
 async fn estimate(call: &Call, asked: Arc<TracedCall>, id: BlockId) -> RpcResult {
-    let persona = call.node.persona();
-    let wants_failure = call.node.errors == ErrorProfile::Ganache;
+    let conventions = call.node.conventions;
+    let wants_failure = conventions.locates_failures;
     let console = call.printer().wants_console();
     let (estimated, failure) = run_at(call, id, asked.request.gas, move |context| {
         let (request, state, block) = (&asked.request, asked.state.as_ref(), asked.block.as_ref());
-        if !persona.estimates_unfunded {
-            persona_gas::check_value(context, request, state)?;
+        if !conventions.estimates_unfunded {
+            call_defaults::check_value(context, request, state)?;
         }
-        let estimated =
-            call::estimate_gas_to(persona.estimates, context, request, state, block, console);
+        let estimated = call::estimate_gas_to(
+            conventions.estimates,
+            context,
+            request,
+            state,
+            block,
+            console,
+        );
         let failure = match estimated.result {
             Err(CallError::Reverted { .. } | CallError::Halted(_)) if wants_failure => {
                 call_failure(context, request, state, block)?
@@ -194,7 +200,7 @@ async fn estimate(call: &Call, asked: Arc<TracedCall>, id: BlockId) -> RpcResult
     .await?;
     call.printer().print_console(&estimated.console);
     if let Some(failure) = failure {
-        return Err(RpcError::failed_estimate(&failure));
+        return Err(RpcError::failed(&failure).because(Cause::Located(failure)));
     }
     Ok(Json::quantity(estimated.result?))
 }

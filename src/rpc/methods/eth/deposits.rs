@@ -13,7 +13,6 @@ use alloy::{
     rpc::types::TransactionRequest,
 };
 use praline_chain::{
-    Rejection,
     l2::{DEPOSIT_TYPE, Deposit},
     transaction::{SignedTransaction, TransactionError},
 };
@@ -91,10 +90,9 @@ impl Sent {
     }
 }
 
-/// Rejects a deposit that the chain does not accept or already contains. A deposit has no nonce to prevent a replay.
-pub(super) async fn check(call: &Call, deposit: &SignedTransaction) -> Result<(), RpcError> {
-    let view = call.view().await?;
-    if !view.chain().spec().forks.family.has_deposits() {
+/// Rejects a deposit that the chain does not accept.
+pub(super) async fn check(call: &Call) -> Result<(), RpcError> {
+    if !call.chain().await?.spec().forks.family.has_deposits() {
         return Err(TransactionError::TypeNotSupported(DEPOSIT_TYPE).into());
     }
     // A deposit mints ether without a signature, so it counts as a cheat.
@@ -103,9 +101,5 @@ pub(super) async fn check(call: &Call, deposit: &SignedTransaction) -> Result<()
             "a deposit is a cheat, and this node runs with `--no-cheats`",
         ));
     }
-    call.check_access_for("a deposit", Access::Cheat)?;
-    if view.transaction(*deposit.hash())?.is_some() {
-        return Err(Rejection::AlreadyKnown.into());
-    }
-    Ok(())
+    call.check_access_for("a deposit", Access::Cheat)
 }

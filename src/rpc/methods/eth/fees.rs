@@ -4,15 +4,18 @@ use crate::{
     context::call::{Call, RpcResult},
     methods::table::{Method, methods},
     protocol::{
-        error::RpcError,
+        error::{Cause, RpcError},
         format::{Json, List, Quantity, write_quantity},
-        like::Persona,
     },
 };
 use alloy::eips::{BlockId, BlockNumberOrTag};
 use praline_chain::{
-    Chain, block::BlockRecord, l2::L2Rules, spec::ChainSpec, transaction::fill::suggested_tip,
-    view::View,
+    Chain,
+    block::BlockRecord,
+    l2::L2Rules,
+    spec::ChainSpec,
+    transaction::fill::suggested_tip,
+    view::{View, ViewError},
 };
 use std::{cmp::Ordering, sync::Arc};
 
@@ -24,25 +27,8 @@ pub(super) const METHODS: &[Method] = methods![
     read fees "eth_feeHistory" => fee_history;
 ];
 
-/// Returns the suggested price of a legacy transaction. The default of the config is used if it is high enough, and
-/// otherwise the next base fee with the suggested tip. The pool's minimum is respected.
-pub(crate) fn suggested_price(chain: &Chain, persona: &Persona) -> u128 {
-    let head = &chain.head().header;
-    let is_first = chain.fork().is_none()
-        && head.number == chain.spec().genesis.number
-        && chain.settings().next_base_fee.is_none();
-    let genesis_fee = (head.base_fee_per_gas).filter(|_| is_first && persona.suggests_genesis_fee);
-    let base_fee = u128::from(chain.next_base_fee().max(genesis_fee.unwrap_or(0)));
-    let price = match chain.chosen_gas_price() {
-        Some(price) => price.max(base_fee),
-        None => base_fee.saturating_add(chain.suggested_tip()),
-    };
-    price.max(chain.settings().min_gas_price)
-}
-
-async fn gas_price(call: Call) -> RpcResult {
-    let chain = call.chain().await?;
-    Ok(Json::quantity(suggested_price(&chain, call.node.persona())))
+async fn gas_price(chain: Arc<Chain>) -> RpcResult {
+    Ok(Json::quantity(chain.suggested_gas_price()))
 }
 
 async fn priority_fee(chain: Arc<Chain>) -> RpcResult {
@@ -76,8 +62,8 @@ async fn fee_history(
             o.null("gasUsedRatio");
         }));
     }
-    let persona = call.node.persona();
-    call.run_on_view(move |view| history(view, count, newest, &percentiles, persona))
+    let ranks_by_gas_limit = call.node.conventions.ranks_tips_by_gas_limit;
+    call.run_on_view(move |view| history(view, count, newest, &percentiles, ranks_by_gas_limit))
         .await
 }
 
@@ -115,14 +101,15 @@ fn history(
     count: u64,
     newest: BlockNumberOrTag,
     percentiles: &[f64],
-    persona: &Persona,
+    ranks_by_gas_limit: bool,
 ) -> RpcResult {
     let head = view.chain().head().header.number;
     let last = match newest {
         BlockNumberOrTag::Number(number) if number > head => {
             return Err(RpcError::server(format!(
                 "request beyond head block: requested {number}, head {head}"
-            )));
+            ))
+            .because(Cause::BeyondHead { number, head }));
         }
         tag => view.number_of(tag),
     };
@@ -142,12 +129,12 @@ fn history(
             BlockId::from(number)
         })
     };
-    let newest_block = block(last)?.ok_or_else(|| RpcError::server("header not found"))?;
+    let newest_block = block(last)?.ok_or(ViewError::HeaderNotFound)?;
     let mut lines = Vec::new();
     // The history begins after the newest gap, as it does after the genesis block.
     for number in (oldest..=last).rev() {
         let Some(block) = block(number)? else { break };
-        let mut line = line(&block, view.chain().spec(), percentiles, persona);
+        let mut line = line(&block, view.chain().spec(), percentiles, ranks_by_gas_limit);
         for reward in &mut line.rewards {
             *reward = least.max(*reward);
         }
@@ -158,7 +145,7 @@ fn history(
     let next = match last.cmp(&head) {
         Ordering::Less => match block(last + 1)? {
             Some(next) => {
-                let next = line(&next, view.chain().spec(), &[], persona);
+                let next = line(&next, view.chain().spec(), &[], ranks_by_gas_limit);
                 (next.base_fee, next.blob_base_fee)
             }
             None => fees_after(&newest_block, view.chain().spec()),
@@ -185,7 +172,12 @@ fn fees_after(block: &BlockRecord, spec: &ChainSpec) -> (u128, u128) {
     (base.unwrap_or_default().into(), blob.unwrap_or_default())
 }
 
-fn line(block: &BlockRecord, spec: &ChainSpec, percentiles: &[f64], persona: &Persona) -> Line {
+fn line(
+    block: &BlockRecord,
+    spec: &ChainSpec,
+    percentiles: &[f64],
+    ranks_by_gas_limit: bool,
+) -> Line {
     let header = &block.header;
     let blobs = spec.rules(header).blobs;
     let max_blob_gas = blobs.map_or(0, |params| params.max_blob_gas_per_block());
@@ -196,7 +188,7 @@ fn line(block: &BlockRecord, spec: &ChainSpec, percentiles: &[f64], persona: &Pe
             .unwrap_or_default(),
         gas_used_ratio: ratio(header.gas_used, header.gas_limit),
         blob_gas_used_ratio: ratio(header.blob_gas_used.unwrap_or_default(), max_blob_gas),
-        rewards: rewards(block, spec.forks.l2(), percentiles, persona),
+        rewards: rewards(block, spec.forks.l2(), percentiles, ranks_by_gas_limit),
     }
 }
 
@@ -209,7 +201,12 @@ fn ratio(used: u64, limit: u64) -> f64 {
 }
 
 /// Returns the effective tips at percentiles of the block's gas. Each transaction has the weight of its used gas.
-fn rewards(block: &BlockRecord, l2: L2Rules, percentiles: &[f64], persona: &Persona) -> Vec<u128> {
+fn rewards(
+    block: &BlockRecord,
+    l2: L2Rules,
+    percentiles: &[f64],
+    ranks_by_gas_limit: bool,
+) -> Vec<u128> {
     let base_fee = block.header.base_fee_per_gas.unwrap_or_default();
     let mut tips: Vec<(u128, u64)> = block
         .transactions
@@ -220,7 +217,7 @@ fn rewards(block: &BlockRecord, l2: L2Rules, percentiles: &[f64], persona: &Pers
     tips.sort_by_key(|(tip, _)| *tip);
     // Sum the transactions' gas: since Amsterdam, the header's `gasUsed` differs from it (EIP-7778, EIP-8037).
     let paid: u64 = tips.iter().map(|(_, gas)| gas).sum();
-    let whole = if persona.ranks_tips_by_gas_limit {
+    let whole = if ranks_by_gas_limit {
         block.header.gas_limit
     } else {
         paid

@@ -41,7 +41,7 @@ pub(crate) async fn find(call: Call, mut criteria: FilterCriteria) -> RpcResult 
         .check(call.node.limits.log_alternatives(call.group()))?;
     let view = call.view().await?;
     if let FilterRange::Blocks { from, to } = &mut criteria.range
-        && call.node.persona().shortens_log_ranges
+        && call.node.conventions.shortens_log_ranges
     {
         let head = view.chain().head().header.number;
         let last = view.number_of(to.unwrap_or_default()).min(head);
@@ -114,7 +114,7 @@ async fn new_filter(call: Call, criteria: Option<FilterCriteria>) -> RpcResult {
     else {
         return create(&call, FilterKind::Logs(criteria)).await;
     };
-    if !call.node.persona().filters_look_back {
+    if !call.node.conventions.filters_look_back {
         return create(&call, FilterKind::Logs(criteria)).await;
     }
     // The filter comes before the search, so that no block falls between them. Only this node has the found logs.

@@ -1,6 +1,6 @@
 //! Signs messages, typed data and transactions with the node's keys.
 
-use super::{persona_fees::fill_fee_cap, persona_gas::check_value, transactions::with_blob_proofs};
+use super::{call_defaults::check_value, transactions::with_blob_proofs};
 use crate::{
     context::{
         call::{Call, RpcResult},
@@ -12,8 +12,6 @@ use crate::{
         error::RpcError,
         format::{self, Json},
         jsonrpc,
-        like::Persona,
-        limits::CallGas,
         params::{Anything, Argument, Input, Message, TypedDataHash},
         response::too_large,
     },
@@ -27,10 +25,9 @@ use alloy::{
 use praline_chain::{
     Chain, Rejection,
     accounts::DevAccount,
-    command::Permission,
-    evm::call::estimate_gas_to,
+    command::{Permission, Rule, SendRule},
+    evm::call::{default_gas, estimate_gas_to},
     keyring::passphrase_hash,
-    transaction::fill::{Defaults, fill_with},
     view::View,
 };
 use std::{borrow::Cow, sync::Arc};
@@ -124,62 +121,40 @@ async fn complete(
     if listed > limit / 4 {
         return Err(too_large(limit));
     }
-    let request = with_blob_proofs(call, request).await?;
+    let mut request = with_blob_proofs(call, request).await?;
     let call_gas = call.node.limits.call_gas.of(call.group());
-    let persona = call.node.persona();
+    let (rules, now_ms) = (call.rules.clone(), call.backend.now_ms());
     // A signed transaction may be meant for a later time.
-    let checks_value = !persona.estimates_unfunded && call.method == "eth_fillTransaction";
+    let checks_value =
+        !call.node.conventions.estimates_unfunded && call.method == "eth_fillTransaction";
     let estimated = failures::estimate_of(call, &request);
-    let work = move |view: &View| complete_at(view, request, call_gas, persona, checks_value);
+    let work = move |view: &View| {
+        let chain = view.chain();
+        let sender = *request.from.insert(chain.sender_of(&request));
+        request
+            .nonce
+            .get_or_insert(chain.pool().free_nonce(sender, chain.nonce(sender)?));
+        let estimate = |precision| {
+            at(view, BlockId::pending(), call_gas, |context| {
+                if checks_value {
+                    check_value(context, &request, None)?;
+                }
+                Ok(estimate_gas_to(precision, context, &request, None, None, false).result?)
+            })
+        };
+        if request.gas.is_none() {
+            let is_failure = |error: &RpcError| error.failure_data().is_some();
+            request.gas = Some(default_gas(chain, &rules, now_ms, estimate, is_failure)?);
+        }
+        let transaction = chain.complete_transaction(request, chain.pool(), &rules, now_ms)?;
+        Ok((Arc::clone(chain), sender, transaction))
+    };
     match (call.run_on_view(work).await, estimated) {
         (Err(error), Some(asked)) => {
             Err(failures::report_call(call, asked, BlockId::pending(), error).await)
         }
         (completed, _) => completed,
     }
-}
-
-fn complete_at(
-    view: &View,
-    mut request: TransactionRequest,
-    call_gas: CallGas,
-    persona: &Persona,
-    checks_value: bool,
-) -> Result<(Arc<Chain>, Address, TypedTransaction), RpcError> {
-    let chain = view.chain();
-    let first = chain.accounts().first().copied();
-    let sender = request.from.or(first).unwrap_or_default();
-    request.from = Some(sender);
-    let nonce = chain.pool().free_nonce(sender, chain.nonce(sender)?);
-    request.nonce.get_or_insert(nonce);
-    let gas = match request.gas {
-        Some(gas) => gas,
-        None => at(view, BlockId::pending(), call_gas, |context| {
-            if checks_value {
-                check_value(context, &request, None)?;
-            }
-            Ok(estimate_gas_to(persona.estimates, context, &request, None, None, false).result?)
-        })?,
-    };
-    let fork = view.next_rules().fork;
-    if let Some(price) = chain.default_gas_price(&request, fork) {
-        request.gas_price = Some(price);
-    }
-    fill_fee_cap(chain, persona, &mut request);
-    let defaults = Defaults {
-        chain_id: chain.settings().chain_id,
-        nonce,
-        gas,
-        base_fee: chain.next_base_fee(),
-        tip: chain.suggested_tip(),
-        blob_base_fee: chain.next_blob_base_fee().unwrap_or_default(),
-        fork,
-    };
-    Ok((
-        Arc::clone(chain),
-        sender,
-        fill_with(request, &defaults, chain.habits())?,
-    ))
 }
 
 /// The hash of a passphrase. Any JSON value is accepted, because an unlocked account ignores it.
@@ -227,6 +202,8 @@ fn signing_payload(transaction: &TypedTransaction) -> Vec<u8> {
 
 /// Returns `{raw, tx}` of the unsigned transaction. The sender needs no key.
 async fn fill_transaction(call: Call, request: TransactionRequest) -> RpcResult {
+    // viem calls this method in place of `eth_estimateGas`.
+    let call = call.with_rule(Rule::Send(SendRule::ServesAsEstimate));
     let (_, sender, transaction) = complete(&call, request).await?;
     Ok(Json::object(|o| {
         o.data("raw", signing_payload(&transaction));

@@ -4,7 +4,7 @@ use crate::{
     context::call::{Call, RpcResult, is_pending},
     methods::table::{FromParam, Method, Parameter, methods},
     protocol::{
-        error::RpcError,
+        error::{Cause, RpcError},
         format::{Json, Object, write_data},
         params::{Argument, Fields, Input, Params, ProofKey, Slot},
     },
@@ -17,7 +17,7 @@ use praline_chain::{
     Chain,
     facts::FactKey,
     state::{AccountInfo, AccountProof, StateRead},
-    view::View,
+    view::{View, ViewError},
 };
 use std::sync::Arc;
 
@@ -90,7 +90,9 @@ impl FromParam for StorageKey {
     fn from_param(params: &Params<'_>, index: usize) -> Result<Self, RpcError> {
         let json = params.input(index);
         let json = json.ok_or_else(|| RpcError::missing_argument(index))?;
-        let slot = Slot::read(json).map_err(RpcError::invalid_params)?;
+        let slot = Slot::read(json).map_err(|problem| {
+            RpcError::invalid_params(&problem).because(Cause::InvalidArgument { index, problem })
+        })?;
         Ok(Self(slot.0))
     }
 }
@@ -235,7 +237,7 @@ fn prove_known(
         return Ok(now);
     }
     let block = view.block(id)?;
-    let block = block.ok_or_else(|| RpcError::server("header not found"))?;
+    let block = block.ok_or(ViewError::HeaderNotFound)?;
     let state = view.rooted_state(&block)?;
     let keys = slots.iter().map(|slot| FactKey::Slot(address, *slot));
     let keys = std::iter::once(FactKey::Account(address)).chain(keys);

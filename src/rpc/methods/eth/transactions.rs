@@ -2,7 +2,7 @@
 
 use super::{
     deposits::{self, Sent},
-    persona_fees, persona_gas, txpool, waiting,
+    txpool, waiting,
 };
 use crate::{
     context::{
@@ -13,7 +13,7 @@ use crate::{
     },
     methods::table::{FromParam, Method, Parameter, methods},
     protocol::{
-        error::{Failures, RpcError},
+        error::RpcError,
         format::{self, Json, List, TransactionPosition},
         params::{Argument, Params},
         response::too_large,
@@ -31,7 +31,7 @@ use futures::{
 use praline_chain::{
     Rejection,
     block::BlockRecord,
-    command::{Outcome, Permission, Write},
+    command::{Outcome, Permission, Rule, Write},
     keyring::passphrase_hash,
     l2::DEPOSIT_TYPE,
     spec::{ForkRules, Hardfork},
@@ -39,7 +39,7 @@ use praline_chain::{
     view::View,
 };
 use praline_replica::api::ChainEvent;
-use std::{pin::pin, sync::Arc, time::Duration};
+use std::{borrow::Cow, pin::pin, sync::Arc, time::Duration};
 use tokio::sync::{broadcast::error::RecvError, watch};
 
 pub(super) const METHODS: &[Method] = methods![
@@ -123,7 +123,7 @@ async fn with_cell_proofs(
 
 /// Returns the rules of the next block. Uses a linearizable read, because this node may be lagging, possibly from
 /// before a fork.
-pub(super) async fn next_rules(call: &Call) -> Result<ForkRules, RpcError> {
+async fn next_rules(call: &Call) -> Result<ForkRules, RpcError> {
     let chain = call.chain().await?;
     let timestamp = chain.next_timestamp(call.backend.now_ms());
     Ok(chain.next_rules(timestamp))
@@ -176,17 +176,24 @@ pub(crate) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> 
     {
         return Ok(hash);
     }
-    let mut write = match write {
+    let mut call = Cow::Borrowed(call);
+    let write = match write {
         Write::Transaction(transaction) if transaction.is_blob() => {
-            Write::Transaction(with_cell_proofs(call, transaction).await?)
+            Write::Transaction(with_cell_proofs(&call, transaction).await?)
         }
         Write::Transaction(transaction) if transaction.is_deposit() => {
-            deposits::check(call, &transaction).await?;
+            deposits::check(&call).await?;
+            // A deposit has no nonce to prevent a replay.
+            call = Cow::Owned(
+                call.into_owned()
+                    .with_rule(Rule::UnlessMined(*transaction.hash())),
+            );
             Write::Transaction(transaction)
         }
         write => write,
     };
-    waiting::check(call, &write).await?;
+    let call = &*call;
+    waiting::until_nonce_is_next(call, &write).await?;
     if let Some(meter) = call.node.meter() {
         meter.room().await;
     }
@@ -196,7 +203,6 @@ pub(crate) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> 
     } else {
         None
     };
-    persona_gas::prepare(call, &mut write).await?;
     // On a fork, the write may query the upstream node.
     let asks_network = call.backend.local().fork().is_some();
     let _turn = if asks_network {
@@ -209,7 +215,7 @@ pub(crate) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> 
         Write::Transaction(transaction) => Some(*transaction.hash()),
         _ => None,
     };
-    let outcome = match (write_transaction(call, write).await, estimated) {
+    let outcome = match (call.send(write).await, estimated) {
         (Err(_), _) if let Some(hash) = signed.filter(|hash| is_repeated(call, *hash)) => {
             Outcome::Transaction(hash)
         }
@@ -249,36 +255,8 @@ fn is_repeated(call: &Call, hash: B256) -> bool {
         || mined.is_some_and(|(block, _)| block.header.timestamp >= oldest)
 }
 
-/// Writes a transaction. If its gas estimate fails, anvil sends it anyway, with the block gas limit.
-async fn write_transaction(call: &Call, write: Write) -> Result<Outcome, RpcError> {
-    if !call.node.persona().sends_failing {
-        return persona_fees::send(call, write).await;
-    }
-    let mut again = write.clone();
-    match (persona_fees::send(call, write).await, &mut again) {
-        (Err(error), Write::Unsigned(request) | Write::Permitted { request, .. })
-            if request.gas.is_none() && error.failure_data().is_some() =>
-        {
-            let chain = call.chain().await?;
-            let caps = chain.spec().gas_caps(&next_rules(call).await?);
-            let whole_block = chain.usable_gas_limit(chain.settings().block_gas_limit);
-            request.gas = Some(whole_block.min(caps.transaction));
-            persona_fees::send(call, again).await
-        }
-        (written, _) => written,
-    }
-}
-
-/// Sends a transaction and returns its hash, or an error if it fails and the config reports failures as errors.
 async fn submitted(call: &Call, write: Write) -> RpcResult {
-    let hash = submit(call, write).await?;
-    if call.node.failures != Failures::InReceipts
-        && let Some(failure) = failures::failure_of(call, hash).await?
-    {
-        let error = RpcError::failed_transaction(hash, &failure, call.node.failures);
-        return Err(failures::with_cause(call, hash, error).await);
-    }
-    Ok(Json::data(hash))
+    submit(call, write).await.map(Json::data)
 }
 
 async fn send_raw(call: Call, Signed(transaction): Signed) -> RpcResult {
@@ -308,7 +286,7 @@ async fn personal_send(
         request: Box::new(with_blob_proofs(&call, request).await?),
         permission: Permission::Passphrase(passphrase_hash(&passphrase.unwrap_or_default())),
     };
-    Ok(Json::data(submit(&call, write).await?))
+    submitted(&call, write).await
 }
 
 /// Sends a transaction of any account without prior impersonation (anvil).
@@ -386,7 +364,8 @@ async fn find_receipt(call: &Call, hash: B256) -> Result<Option<Json>, RpcError>
     let Some((block, index)) = view.transaction(hash)? else {
         return Ok(None);
     };
-    let pricing = format::Pricing::of(view.chain().spec(), &block).like(call.node.persona());
+    let pricing = format::Pricing::of(view.chain().spec(), &block)
+        .extended(call.node.conventions.extends_receipts);
     let record = block.receipts.get(index);
     let limit = call.node.limits.response_bytes;
     if record.is_some_and(|record| format::receipts_bytes(std::slice::from_ref(record)) > limit) {

@@ -1,17 +1,13 @@
-//! Deals with transactions that automine does not mine at once: says why they wait, or refuses them as Hardhat does.
+//! Gives concurrent requests time to close a gap of nonces, and says why a transaction waits.
 
 use super::transactions::new_blocks;
-use crate::{
-    context::call::Call,
-    methods::forked::with_facts,
-    protocol::{error::RpcError, like::Waiting},
-};
-use alloy::{
-    consensus::Transaction as _,
-    primitives::{Address, B256},
-};
+use crate::{context::call::Call, methods::forked::with_facts, protocol::error::RpcError};
+use alloy::primitives::B256;
 use futures::future::{Either, select};
-use praline_chain::{Chain, command::Write};
+use praline_chain::{
+    Chain,
+    command::{SendRule, Write},
+};
 use std::{pin::pin, sync::Arc, time::Duration};
 
 /// The time in which a nonce gap may close unnoticed. Concurrent requests overtake each other.
@@ -44,23 +40,9 @@ fn after_grace(call: &Call, look: impl FnOnce(&Chain) + Send + 'static) {
     }));
 }
 
-/// Mines the pool when automine was switched on, if the imitated node does. Warns of what stays there.
-pub(crate) async fn after_automine(call: &Call) -> Result<(), RpcError> {
-    let mut chain = call.backend.local();
-    let mut before = usize::MAX;
-    while call.node.persona().waiting == Waiting::MinedWithAutomine
-        && (1..before).contains(&chain.pool().pending_len())
-        && let Some(count) = chain.blocks_to_next_transaction(call.backend.now_ms())
-    {
-        before = chain.pool().pending_len();
-        let mine = Write::Mine {
-            count,
-            interval_seconds: None,
-            timestamp: None,
-        };
-        call.write(mine).await?;
-        chain = call.backend.local();
-    }
+/// Warns of what stays in the pool after automine was switched on.
+pub(crate) fn watch_pool(call: &Call) {
+    let chain = call.backend.local();
     let first = chain.pool().iter().next().map(|first| *first.hash());
     if let Some(hash) = first {
         after_grace(call, move |chain| {
@@ -73,73 +55,25 @@ pub(crate) async fn after_automine(call: &Call) -> Result<(), RpcError> {
             }
         });
     }
-    Ok(())
 }
 
-/// The fields that decide whether the next block can take a transaction.
-struct Offer {
-    sender: Option<Address>,
-    nonce: Option<u64>,
-    gas_price: Option<u128>,
-    fee_cap: Option<u128>,
-}
-
-impl Offer {
-    /// Returns `None` for a transaction that the leader refuses for a better reason, or never leaves waiting.
-    fn of(write: &Write, chain_id: u64) -> Option<Self> {
-        match write {
-            Write::Transaction(signed)
-                if !signed.is_deposit()
-                    && signed.envelope.chain_id().is_none_or(|id| id == chain_id) =>
-            {
-                Some(Self {
-                    sender: Some(signed.sender),
-                    nonce: Some(signed.nonce()),
-                    gas_price: signed.envelope.gas_price(),
-                    fee_cap: Some(signed.fee_cap()),
-                })
-            }
-            Write::Unsigned(request) | Write::Permitted { request, .. } => Some(Self {
-                sender: request.from,
-                nonce: request.nonce,
-                gas_price: request.gas_price,
-                fee_cap: request.max_fee_per_gas,
-            }),
-            _ => None,
+/// Delays a transaction that the leader would refuse for its nonce, while concurrent requests keep
+/// closing the gap. This decides nothing: the transaction is sent afterwards in any case.
+pub(super) async fn until_nonce_is_next(call: &Call, write: &Write) -> Result<(), RpcError> {
+    if !SendRule::NeverWaits.is_in(&call.rules) {
+        return Ok(());
+    }
+    let chain = call.backend.local();
+    let (sender, nonce) = match write {
+        _ if !chain.settings().automine => return Ok(()),
+        Write::Transaction(signed) => (signed.sender, signed.nonce()),
+        Write::Unsigned(request) | Write::Permitted { request, .. }
+            if let Some(nonce) = request.nonce =>
+        {
+            (chain.sender_of(request), nonce)
         }
-    }
-}
-
-/// Refuses a transaction that automine would not put into the next block, if the imitated node does.
-pub(super) async fn check(call: &Call, write: &Write) -> Result<(), RpcError> {
-    if call.node.persona().waiting != Waiting::Refused {
-        return Ok(());
-    }
-    let chain = call.chain().await?;
-    let Some(offer) =
-        Offer::of(write, chain.settings().chain_id).filter(|_| chain.settings().automine)
-    else {
-        return Ok(());
+        _ => return Ok(()),
     };
-    let sender = offer.sender.or_else(|| chain.accounts().first().copied());
-    if let Some((sender, nonce)) = sender.zip(offer.nonce) {
-        check_nonce(call, sender, nonce).await?;
-    }
-    let base_fee = call.backend.local().next_base_fee();
-    let (name, price) = match offer.gas_price {
-        Some(price) => ("gasPrice", Some(price)),
-        None => ("maxFeePerGas", offer.fee_cap),
-    };
-    match price.filter(|price| *price < u128::from(base_fee)) {
-        Some(price) => Err(RpcError::server(format!(
-            "Transaction {name} ({price}) is too low for the next block, which has a baseFeePerGas of {base_fee}"
-        ))),
-        None => Ok(()),
-    }
-}
-
-/// Refuses a nonce behind a gap, unless concurrent requests keep closing the gap.
-async fn check_nonce(call: &Call, sender: Address, nonce: u64) -> Result<(), RpcError> {
     let read = |call: Call| async move {
         let chain = call.chain().await?;
         Ok(chain.pool().free_nonce(sender, chain.nonce(sender)?))
@@ -163,10 +97,7 @@ async fn check_nonce(call: &Call, sender: Address, nonce: u64) -> Result<(), Rpc
             select(&mut deadline, changed).await,
             Either::Right((Ok(()), _))
         ) {
-            return Err(RpcError::server(format!(
-                "Nonce too high. Expected nonce to be {next} but got {nonce}. Note that transactions can't be queued \
-                 when automining."
-            )));
+            return Ok(());
         }
     }
 }

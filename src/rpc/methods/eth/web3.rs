@@ -18,7 +18,7 @@ const DEV_CHAIN_IDS: [u64; 2] = [1337, 31337];
 
 /// Returns the node's name and version, after those of the client that it emulates.
 pub(crate) fn version(call: &Call) -> String {
-    let client = call.node.persona().client;
+    let client = call.node.conventions.client;
     let chain_id = call.backend.local().settings().chain_id;
     let client = match client.split_once('-') {
         Some(("anvil", rest)) if !DEV_CHAIN_IDS.contains(&chain_id) => format!("anvil/{rest}"),

@@ -34,14 +34,14 @@ impl From<Rejection> for RpcError {
         match &rejection {
             Rejection::Reverted { reason, data } => Self::reverted(reason.as_deref(), data),
             Rejection::BadBlock(bad) => Self::bad_block(bad),
-            Rejection::TimestampInPast { .. } => {
+            Rejection::TimestampInPast { .. } | Rejection::InvalidValue(_) => {
                 Self::new(INVALID_PARAMS, rejection.to_string()).because(Cause::Rejected(rejection))
             }
-            Rejection::InvalidValue(_) => Self::new(INVALID_PARAMS, rejection.to_string()),
             // These are not rejected transactions, so geth uses -32000.
-            Rejection::WrongPassphrase(_) | Rejection::MissingFacts(_) => {
-                Self::server(rejection.to_string())
+            Rejection::WrongPassphrase(_) => {
+                Self::server(rejection.to_string()).because(Cause::Rejected(rejection))
             }
+            Rejection::MissingFacts(_) => Self::server(rejection.to_string()),
             Rejection::Upstream { keys, .. } => {
                 let shown = keys.iter().take(KEYS_SHOWN_MAX);
                 let data = UpstreamData {
@@ -107,7 +107,9 @@ impl From<CallError> for RpcError {
             }
             CallError::AllowanceExceeded(_) => Self::new(SERVER_ERROR, error.to_string())
                 .because(Cause::Halted("out of gas".to_owned())),
-            CallError::InvalidOverride(_) => Self::new(SERVER_ERROR, error.to_string()),
+            CallError::InvalidOverride(_) => {
+                Self::server(error.to_string()).because(Cause::InvalidOverride)
+            }
         }
     }
 }
@@ -117,6 +119,9 @@ impl From<TraceError> for RpcError {
         match error {
             TraceError::Call(error) => error.into(),
             TraceError::State(error) => error.into(),
+            TraceError::TransactionIndex { index, block } => {
+                Self::server(error.to_string()).because(Cause::UnknownIndex { index, block })
+            }
             TraceError::Json(_) => Self::internal(error.to_string()),
             _ => Self::server(error.to_string()),
         }
@@ -140,7 +145,10 @@ impl RpcError {
 impl From<ViewError> for RpcError {
     fn from(error: ViewError) -> Self {
         match error {
-            ViewError::HeaderNotFound | ViewError::NotCanonical | ViewError::Cancelled => {
+            ViewError::HeaderNotFound => {
+                Self::server(error.to_string()).because(Cause::UnknownHeader)
+            }
+            ViewError::NotCanonical | ViewError::Cancelled => {
                 Self::new(SERVER_ERROR, error.to_string())
             }
             ViewError::Store(error) => error.into(),
@@ -178,7 +186,7 @@ impl From<TransactionError> for RpcError {
     fn from(error: TransactionError) -> Self {
         match error {
             TransactionError::InvalidSignature => {
-                Self::new(TRANSACTION_REJECTED, error.to_string())
+                Self::new(TRANSACTION_REJECTED, error.to_string()).because(Cause::InvalidSignature)
             }
             _ => Self::new(INVALID_PARAMS, error.to_string())
                 .because(Cause::Undecodable(error.to_string())),

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 /// The parts of another provider's error that a standard JSON-RPC error object cannot hold.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Imitation {
+pub(crate) struct Imitation {
     /// The HTTP status.
     status: u16,
     /// An object with the error's nonstandard fields.

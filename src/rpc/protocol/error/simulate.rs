@@ -1,6 +1,6 @@
 //! The error codes of `eth_simulateV1`.
 
-use super::{INTERNAL_ERROR, INVALID_PARAMS, RpcError, SERVER_ERROR};
+use super::{Cause, INTERNAL_ERROR, INVALID_PARAMS, RpcError, SERVER_ERROR};
 use praline_chain::evm::simulate::{SimulateError, Violation};
 
 impl From<SimulateError> for RpcError {
@@ -20,7 +20,13 @@ impl From<SimulateError> for RpcError {
             | SimulateError::GasCapReached { violation, .. } => violation_code(violation),
             SimulateError::State(_) => INTERNAL_ERROR,
         };
-        Self::new(code, error.to_string())
+        let plain = Self::new(code, error.to_string());
+        match error {
+            SimulateError::InvalidTransaction { violation, .. } => {
+                plain.because(Cause::Violated(violation))
+            }
+            _ => plain,
+        }
     }
 }
 

@@ -8,7 +8,6 @@ use super::{
     l2,
     log::{LogPlace, log},
 };
-use crate::protocol::like::Persona;
 use alloy::{
     consensus::{Eip658Value, ReceiptEnvelope, Transaction as _, TxReceipt as _},
     eips::eip7840::BlobParams,
@@ -37,10 +36,10 @@ impl Pricing {
         }
     }
 
-    /// Adds the fields that the receipts of a persona have.
-    pub(crate) fn like(self, persona: &Persona) -> Self {
+    /// Sets whether each receipt has `blockTimestamp` and `blobGasPrice`.
+    pub(crate) fn extended(self, is_extended: bool) -> Self {
         Self {
-            is_extended: persona.extends_receipts,
+            is_extended,
             ..self
         }
     }

@@ -88,7 +88,7 @@ fn each_writing_method_has_a_sample_or_is_listed() {
     let sampled = samples().into_iter().map(|(name, _)| name);
     let listed = WITH_SEVERAL_WRITES.iter().chain(OF_THE_CLUSTER).copied();
     assert_eq!(
-        BTreeSet::from_iter(writing),
+        writing.collect::<BTreeSet<_>>(),
         sampled.chain(listed).collect()
     );
 }

@@ -65,6 +65,8 @@ impl Scene {
             Arc::make_mut(&mut spec).local_mut().habits = like.persona().habits;
         }
         let (payer, cluster) = (spec.accounts[0].address, TestCluster::new(&spec, 60_000));
+// The node would take its stopped clock for a wrong one, and follow the other members.
+cluster.disconnect(true);
         let urls = serve(like, Arc::new(cluster.node(1).clone()));
         let call = async |method: &str, params: Value| {
             let mut response =
@@ -187,11 +189,7 @@ fn serve(like: Option<Like>, backend: Arc<dyn Backend>) -> Arc<Urls> {
         Some(Like::Ganache) => ErrorProfile::Ganache,
         Some(Like::Hardhat) => ErrorProfile::Hardhat,
     };
-    let node = Node {
-        like,
-        errors,
-        ..Node::new(Limits::default(), Arc::new(RepeatableHost))
-    };
+    let node = Node::new(Limits::default(), Arc::new(RepeatableHost)).imitating(like, errors);
     let events = broadcast::channel(1).0;
     Urls::new(node, |node| {
         Context::new(node, backend, events.into(), ExecutionPrinter::default())

@@ -1,6 +1,5 @@
 #![allow(clippy::unwrap_used)]
 use super::*;
-use crate::protocol::like::OWN;
 use crate::testing::block_with_fees;
 
 #[test]
@@ -21,13 +20,13 @@ fn a_tip_is_weighted_by_the_gas_of_its_transaction() {
             &block,
             L2Rules::default(),
             &[0.0, 10.0, 10.1, 50.0, 90.0, 91.0, 100.0],
-            &OWN
+            false
         ),
         [1, 1, 2, 2, 2, 9, 9]
     );
     let empty = block_with_fees(100, &[]);
     assert_eq!(
-        rewards(&empty, L2Rules::default(), &[10.0, 50.0], &OWN),
+        rewards(&empty, L2Rules::default(), &[10.0, 50.0], false),
         [0, 0]
     );
 }

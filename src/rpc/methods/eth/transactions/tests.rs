@@ -19,11 +19,15 @@ async fn estimates_of_pages_wait_for_their_turn_in_order_and_delay_no_other_writ
         ..Caller::local(&context)
     };
     let (page, _cancel) = Call::new(&context, "eth_sendTransaction", &caller);
+    let send = |mut call: Call, gas| async move {
+        call.allowance = Some(crate::context::steps::WriteAllowance::of(call.method).into());
+        submit(&call, transfer(gas)).await
+    };
     let turn = caller.quota.preparations.acquire().await;
-    let mut waiting = pin!(join_all((0..3).map(|_| submit(&page, transfer(None)))));
+    let mut waiting = pin!(join_all((0..3).map(|_| send(page.clone(), None))));
     let others = pin!(async {
-        submit(&Call::own(&context), transfer(None)).await.unwrap();
-        submit(&page, transfer(Some(21_000))).await.unwrap();
+        send(Call::own(&context), None).await.unwrap();
+        send(page.clone(), Some(21_000)).await.unwrap();
     });
     let first = select(waiting.as_mut(), others).await;
     assert!(matches!(first, Either::Right(_)));

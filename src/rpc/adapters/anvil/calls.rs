@@ -1,29 +1,50 @@
-//! The habits of anvil 1.7.1. `tests/projects/like/allowed.mjs` lists those that Praline does not imitate.
+//! Translates the parameters and results in which anvil differs.
 
-use super::{Exchange, Habit, ganache::signed_bytes, habits, wording};
-use crate::{context::call::RpcResult, methods::dev::info::rules_name, protocol::format::Json};
-use alloy::eips::BlockId;
+use crate::{
+    adapters::{Exchange, Translation, persona::ByMethod, translations},
+    context::call::RpcResult,
+    methods::dev::info::rules_name,
+    protocol::{
+        error::Cause,
+        format::Json,
+        params::{Number, Seconds},
+    },
+};
+use alloy::{eips::BlockId, primitives::U64};
+use praline_chain::command::Rule;
 use serde_json::Value;
 
-pub(super) static HABITS: &[Habit] = habits![
+pub(super) const TRANSLATIONS: ByMethod<Translation> = translations![
     "anvil_nodeInfo" => node_info;
     "debug_getRawTransaction" => raw_transaction;
     "debug_traceTransaction" => |exchange| unless_unknown(exchange, EMPTY_TRACE);
     "erigon_getHeaderByNumber" => header_with_body;
     "eth_createAccessList" => access_list;
     "eth_getBlockByNumber" | "eth_getHeaderByNumber" => pending_block;
-    "eth_signTransaction" => sign;
+    "eth_signTransaction" => Exchange::signed_bytes;
     "eth_simulateV1" => simulate;
     "evm_setTime" | "anvil_setTime" => set_time;
     "ots_getTransactionError" | "debug_codeByHash" => |exchange| unless_unknown(exchange, "\"0x\"");
-    "tenderly_setBalance" | "tenderly_addBalance" => without_result;
+    "tenderly_setBalance" | "tenderly_addBalance" | "evm_setAccountNonce" => without_result;
+    "hardhat_addBalance" | "hardhat_autoImpersonateAccount" | "hardhat_clearMockedCalls"
+        | "hardhat_dealERC20" | "hardhat_dropAllTransactions" | "hardhat_dropTransaction"
+        | "hardhat_mine" | "hardhat_mockCall" | "hardhat_mockCallRevert" | "hardhat_reset"
+        | "hardhat_setBalance" | "hardhat_setCode" | "hardhat_setCoinbase"
+        | "hardhat_setLoggingEnabled" | "hardhat_setMinGasPrice"
+        | "hardhat_setNextBlockBaseFeePerGas" | "hardhat_setNonce" | "hardhat_setPrevRandao"
+        | "hardhat_stopImpersonatingAccount" => under_anvils_name;
+    "hardhat_impersonateAccount" => without_result;
+    "evm_setIntervalMining" | "anvil_setIntervalMining" => set_interval_mining;
+    "evm_snapshot" | "anvil_snapshot" => snapshot;
+    "evm_revert" | "anvil_revert" | "evm_dropSnapshot" => with_snapshot_id;
+    "anvil_metadata" | "hardhat_metadata" => metadata;
     "trace_block" | "trace_transaction" | "trace_replayBlockTransactions" | "ots_traceTransaction" => |exchange| unless_unknown(exchange, "[]");
     // These methods are newer than 1.7.1, and follow Foundry's main branch.
     "debug_getRawTransactions" => |exchange| unless_unknown(exchange, "[]");
     "trace_get" | "trace_transactionOpcodeGas" => |exchange| unless_unknown(exchange, "null");
 ];
 
-pub(super) const CONSTANTS: &[(&[&str], &str)] = &[(&["eth_protocolVersion"], "1")];
+pub(super) const CONSTANTS: ByMethod<&str> = &[(&["eth_protocolVersion"], "1")];
 
 /// titanoboa traces the zero hash to find out whether a node can trace at all.
 const EMPTY_TRACE: &str = r#"{"failed":false,"gas":0,"returnValue":"0x","structLogs":[]}"#;
@@ -33,9 +54,10 @@ async fn unless_unknown(exchange: Exchange<'_>, empty: &'static str) -> RpcResul
     let result = exchange.pass().await;
     let is_unknown = match &result {
         Ok(json) => json.as_bytes() == b"null",
-        Err(error) => {
-            error.message() == "transaction not found" || wording::is_unknown_block(error)
-        }
+        Err(error) => matches!(
+            error.cause(),
+            Some(Cause::UnknownTransaction(_) | Cause::UnknownHeader | Cause::UnknownBlock)
+        ),
     };
     if is_unknown {
         Ok(Json::raw(empty))
@@ -92,18 +114,6 @@ async fn pending_block(exchange: Exchange<'_>) -> RpcResult {
         .await
 }
 
-/// Gives a transaction whose estimate fails the gas of a whole block.
-async fn sign(mut exchange: Exchange<'_>) -> RpcResult {
-    match signed_bytes(exchange.clone()).await {
-        Err(error) if error.failure_data().is_some() => {
-            let gas_limit = exchange.call.backend.local().settings().block_gas_limit;
-            exchange.set_field("gas", &Json::quantity(gas_limit));
-            signed_bytes(exchange).await
-        }
-        result => result,
-    }
-}
-
 /// Also returns the data of a revert as the call's `returnData`.
 async fn simulate(exchange: Exchange<'_>) -> RpcResult {
     let copy_reverts = |blocks: &mut Value| {
@@ -131,5 +141,54 @@ async fn set_time(exchange: Exchange<'_>) -> RpcResult {
 }
 
 async fn without_result(exchange: Exchange<'_>) -> RpcResult {
-    exchange.pass().await.map(|_| Json::null())
+    exchange.answer("null").await
+}
+
+/// Returns the result of a method's twin in `anvil_`.
+async fn under_anvils_name(mut exchange: Exchange<'_>) -> RpcResult {
+    exchange.call.method = exchange.method.names[0];
+    exchange.pass().await
+}
+
+/// An interval of 0 also switches automine off.
+async fn set_interval_mining(mut exchange: Exchange<'_>) -> RpcResult {
+    if matches!(exchange.param(0), Some(Seconds(0))) {
+        exchange.call = exchange.call.with_rule(Rule::StopsAllMining);
+    }
+    exchange.pass().await
+}
+
+/// Converts a snapshot's id. The chain counts from 1, and anvil from 0.
+fn shown_snapshot_id(id: &str) -> String {
+    format!(
+        "{:#x}",
+        id.parse::<U64>()
+            .unwrap_or_default()
+            .saturating_sub(U64::ONE)
+    )
+}
+
+async fn snapshot(exchange: Exchange<'_>) -> RpcResult {
+    exchange
+        .edit_result(|id| *id = id.as_str().map(shown_snapshot_id).into())
+        .await
+}
+
+async fn with_snapshot_id(mut exchange: Exchange<'_>) -> RpcResult {
+    if let Some(Number::<u64>(id)) = exchange.param(0) {
+        exchange.set_param(0, &Json::quantity(id.saturating_add(1)));
+    }
+    exchange.pass().await
+}
+
+async fn metadata(exchange: Exchange<'_>) -> RpcResult {
+    let convert_ids = |metadata: &mut Value| {
+        if let Value::Object(snapshots) = metadata["snapshots"].take() {
+            let shown = snapshots
+                .into_iter()
+                .map(|(id, block)| (shown_snapshot_id(&id), block));
+            metadata["snapshots"] = shown.collect();
+        }
+    };
+    exchange.edit_result(convert_ids).await
 }

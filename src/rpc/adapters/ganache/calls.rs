@@ -1,19 +1,19 @@
-//! The habits of ganache 7.9.2.
+//! Translates the parameters and results in which ganache differs.
 
-use super::{Exchange, Habit, habits};
 use crate::{
-    context::{call::RpcResult, failures},
+    adapters::{Exchange, Translation, failures, persona::ByMethod, translations},
+    context::call::RpcResult,
     methods::forked,
     protocol::{
         error::{Failures, RpcError},
         format::Json,
-        params::{Anything, Number},
+        params::Number,
     },
 };
 use alloy::{eips::BlockId, primitives::B256};
-use praline_chain::command::{Cheat, Extension};
+use praline_chain::command::{Extension, Outcome};
 
-pub(super) static HABITS: &[Habit] = habits![
+pub(super) const TRANSLATIONS: ByMethod<Translation> = translations![
     "eth_sendTransaction" | "personal_sendTransaction" => send;
     "eth_signTransaction" | "personal_signTransaction" => sign;
     "eth_call" | "eth_estimateGas" => call;
@@ -27,15 +27,13 @@ pub(super) static HABITS: &[Habit] = habits![
     "eth_feeHistory" => fee_history;
     "eth_mining" => is_mining;
     "net_version" => network_id;
-    "evm_setTime" => set_time;
-    "evm_mine" => mine;
-    "miner_start" => start_mining;
+    "evm_mine" | "miner_start" => mine;
     "miner_setGasPrice" => set_default_price;
 ];
 
 /// The methods that have a constant result in ganache. Most belong to Whisper, Swarm and other retired parts of Ethereum.
 #[rustfmt::skip]
-pub(super) const CONSTANTS: &[(&[&str], &str)] = &[
+pub(super) const CONSTANTS: ByMethod<&str> = &[
     (&["bzz_hive", "bzz_info", "eth_getCompilers", "shh_getFilterChanges"], "[]"),
     (&["db_putHex", "db_putString", "shh_addToGroup", "shh_getMessages", "shh_hasIdentity", "shh_newFilter", "shh_post", "shh_uninstallFilter"], "false"),
     (&["db_getHex", "shh_newGroup", "shh_newIdentity"], r#""0x00""#),
@@ -80,45 +78,36 @@ fn loosen_transaction(exchange: &mut Exchange<'_>) {
     }
 }
 
-/// Gives a transaction without a price the highest base fee of the next three blocks as its fee cap, even if it names an older type.
+/// Sends a transaction without a price with dynamic fees, even if it names an older type.
 async fn send(mut exchange: Exchange<'_>) -> RpcResult {
     loosen_transaction(&mut exchange);
-    let has_price = ["gasPrice", "maxFeePerGas"]
-        .iter()
-        .any(|name| exchange.field::<Anything>(name).is_some());
-    let chain = exchange.call.chain().await?;
-    let is_dynamic = chain.head().header.base_fee_per_gas.is_some()
-        && exchange.field::<u64>("type").is_none_or(|kind| kind <= 2);
-    if is_dynamic && !has_price {
-        let raised = |fee: u128| fee + fee / 8;
-        let cap = raised(raised(chain.next_base_fee().into())).max(chain.settings().min_gas_price);
-        let tip = exchange
-            .field("maxPriorityFeePerGas")
-            .map_or(chain.suggested_tip(), |Number(tip)| tip);
+    if exchange
+        .field::<u64>("type")
+        .is_some_and(|tx_type| tx_type < 2)
+        && !exchange.has_field(&["gasPrice", "maxFeePerGas"])
+        && exchange
+            .call
+            .backend
+            .local()
+            .head()
+            .header
+            .base_fee_per_gas
+            .is_some()
+    {
         exchange.set_field("type", &Json::null());
-        exchange.set_field("maxFeePerGas", &Json::quantity(cap));
-        // ganache signs a tip above the cap, which Ethereum forbids. The lower tip costs the same.
-        exchange.set_field("maxPriorityFeePerGas", &Json::quantity(tip.min(cap)));
     }
     exchange.pass().await
 }
 
 async fn sign(mut exchange: Exchange<'_>) -> RpcResult {
     loosen_transaction(&mut exchange);
-    signed_bytes(exchange).await
-}
-
-/// Returns only the encoding of a signed transaction.
-pub(super) async fn signed_bytes(exchange: Exchange<'_>) -> RpcResult {
-    exchange
-        .edit_result(|signed| *signed = signed["raw"].take())
-        .await
+    exchange.signed_bytes().await
 }
 
 /// Runs a call, which ignores its `gasPrice` and so needs no ether for it.
 async fn call(mut exchange: Exchange<'_>) -> RpcResult {
     loosen_transaction(&mut exchange);
-    if exchange.field::<Anything>("gasPrice").is_some() {
+    if exchange.has_field(&["gasPrice"]) {
         exchange.set_field("gasPrice", &Json::null());
     }
     exchange.pass().await
@@ -202,58 +191,29 @@ async fn network_id(exchange: Exchange<'_>) -> RpcResult {
     Ok(upstream.unwrap_or_else(|_| Json::text(&network.chain_id.to_string())))
 }
 
-/// Returns how far the new time is from real time, or from the newest block if timestamps have a fixed step.
-async fn set_time(exchange: Exchange<'_>) -> RpcResult {
-    exchange.pass().await?;
-    let chain = exchange.call.backend.local();
-    let (settings, head) = (chain.settings(), chain.head());
-    Ok(Json::number(
-        match settings.block_timestamp_interval.and(head.increased_to) {
-            Some(time) => i128::from(time) - i128::from(head.header.timestamp),
-            None => settings.time_offset_seconds,
-        },
-    ))
-}
-
 /// With `vmErrorsOnRPCResponse`, reports the first waiting transaction that fails in the new blocks.
 async fn mine(exchange: Exchange<'_>) -> RpcResult {
-    let call = &exchange.call;
-    if call.node.failures != Failures::AsGanache {
-        return exchange.pass().await;
-    }
-    let mut number = call.chain().await?.head().header.number + 1;
-    let result = exchange.pass().await?;
-    let last = call.backend.local().head().header.number;
+    let (call, result) = (&exchange.call, exchange.pass().await?);
+    let (
+        Failures::AsGanache,
+        Some(Outcome::Mined {
+            first: mut number,
+            last,
+        }),
+    ) = (call.node.failures, call.outcome())
+    else {
+        return Ok(result);
+    };
     while number <= last
         && let Some(block) = call.block(BlockId::from(number)).await?
         && !block.transactions.is_empty()
     {
         for transaction in &block.transactions {
-            if let Some(failure) = failures::failure_of(call, *transaction.hash()).await? {
-                return Err(RpcError::failed_transaction(
-                    *transaction.hash(),
-                    &failure,
-                    Failures::AsGanache,
-                ));
-            }
+            failures::check_mined(call, *transaction.hash()).await?;
         }
         number += 1;
     }
     Ok(result)
-}
-
-/// Resumes the configured block time, if there is one.
-async fn start_mining(exchange: Exchange<'_>) -> RpcResult {
-    let mining = exchange.call.chain().await?.spec().mining;
-    if mining.automine || mining.interval_ms == 0 {
-        return mine(exchange).await;
-    }
-    let interval_ms = mining.interval_ms;
-    exchange
-        .call
-        .cheat(Cheat::SetIntervalMining { interval_ms })
-        .await?;
-    Ok(Json::bool(true))
 }
 
 /// Sets the price of transactions that name none, instead of a minimum.

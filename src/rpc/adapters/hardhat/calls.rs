@@ -1,7 +1,7 @@
-//! The habits of Hardhat's network.
+//! Translates the parameters and results in which Hardhat differs.
 
-use super::{Exchange, Habit, habits};
 use crate::{
+    adapters::{Exchange, Translation, persona::ByMethod, translations},
     context::{
         call::RpcResult,
         filters::{self, FilterKind},
@@ -9,17 +9,18 @@ use crate::{
     protocol::{
         error::RpcError,
         format::Json,
-        params::{Anything, Number},
+        params::{Number, Seconds},
     },
 };
-use alloy::{
-    consensus::Transaction as _,
-    primitives::{Address, Bytes, keccak256},
+use alloy::primitives::{Address, B256, Bytes, keccak256};
+use praline_chain::{
+    Rejection,
+    command::{Outcome, Rule},
+    spec::Hardfork,
 };
-use praline_chain::{Rejection, command::Cheat, spec::Hardfork};
 use serde_json::Value;
 
-pub(super) static HABITS: &[Habit] = habits![
+pub(super) const TRANSLATIONS: ByMethod<Translation> = translations![
     "eth_sendTransaction" | "eth_sendRawTransaction" => send;
     "eth_getTransactionByHash" | "eth_getTransactionByBlockHashAndIndex" | "eth_getTransactionByBlockNumberAndIndex"
         | "eth_getTransactionReceipt" => without_later_fields;
@@ -28,9 +29,15 @@ pub(super) static HABITS: &[Habit] = habits![
     "eth_newBlockFilter" => new_block_filter;
     "eth_newFilter" => new_log_filter;
     "eth_getFilterChanges" | "eth_getFilterLogs" => poll_filter;
-    "evm_setBlockGasLimit" => set_block_gas_limit;
+    "evm_increaseTime" | "anvil_increaseTime" => increase_time;
+    "evm_mine" => |exchange| Exchange::answer(exchange, "\"0\"");
+    "evm_setAutomine" => |exchange| Exchange::answer(exchange, "true");
+    "evm_setIntervalMining" => set_interval_mining;
+    "evm_setNextBlockTimestamp" => set_next_timestamp;
+    "hardhat_dropTransaction" => drop_transaction;
     "hardhat_metadata" => metadata;
-    "hardhat_reset" => reset;
+    "hardhat_setNonce" => set_nonce;
+    "hardhat_stopImpersonatingAccount" => stop_impersonating;
 ];
 
 /// The result of `eth_gasPrice` before London, in wei.
@@ -69,6 +76,25 @@ async fn send(exchange: Exchange<'_>) -> RpcResult {
         {
             let limit = chain.settings().block_gas_limit;
             format!("Transaction gas limit is {gas} and exceeds block gas limit of {limit}")
+        }
+        (
+            price,
+            ..,
+            Some(Rejection::FeeCapTooLow {
+                max_fee, base_fee, ..
+            }),
+        ) => {
+            let has_price = price.is_some()
+                || super::errors::raw_type(&exchange).is_some_and(|tx_type| tx_type < 2);
+            let name = if has_price {
+                "gasPrice"
+            } else {
+                "maxFeePerGas"
+            };
+            format!(
+                "Transaction {name} ({max_fee}) is too low for the next block, which has a \
+                 baseFeePerGas of {base_fee}"
+            )
         }
         (.., Some(Rejection::AlreadyKnown)) => {
             let place = exchange
@@ -160,9 +186,7 @@ async fn new_block_filter(exchange: Exchange<'_>) -> RpcResult {
 
 /// Begins a log filter without `fromBlock` with the newest block.
 async fn new_log_filter(mut exchange: Exchange<'_>) -> RpcResult {
-    let has_start = ["fromBlock", "blockHash"]
-        .iter()
-        .any(|name| exchange.field::<Anything>(name).is_some());
+    let has_start = exchange.has_field(&["fromBlock", "blockHash"]);
     if !has_start && !shares_filters(&exchange) {
         exchange.set_field("fromBlock", &Json::text("latest"));
     }
@@ -177,20 +201,6 @@ async fn poll_filter(exchange: Exchange<'_>) -> RpcResult {
     }
 }
 
-/// Drops the waiting transactions that no longer fit into a block.
-async fn set_block_gas_limit(exchange: Exchange<'_>) -> RpcResult {
-    let result = exchange.pass().await?;
-    let chain = exchange.call.backend.local();
-    let limit = chain.settings().block_gas_limit;
-    let too_large = chain.pool().iter().filter(|waiting| {
-        chain.spec().limits.block_gas_limit && waiting.envelope.gas_limit() > limit
-    });
-    for hash in too_large.map(|waiting| *waiting.hash()).collect::<Vec<_>>() {
-        exchange.call.cheat(Cheat::DropTransaction { hash }).await?;
-    }
-    Ok(result)
-}
-
 /// Leaves out `forkedNetwork` unless the chain is a fork.
 async fn metadata(exchange: Exchange<'_>) -> RpcResult {
     exchange
@@ -202,11 +212,67 @@ async fn metadata(exchange: Exchange<'_>) -> RpcResult {
         .await
 }
 
-/// Gives the new chain a new genesis block, because tests compute deadlines from the newest block's time.
-async fn reset(exchange: Exchange<'_>) -> RpcResult {
-    let (call, result) = (&exchange.call, exchange.pass().await?);
-    if let Some(renewal) = call.backend.local().renewed_genesis(call.backend.now_ms()) {
-        call.write(renewal).await?;
+/// Returns the offset as a decimal text.
+async fn increase_time(exchange: Exchange<'_>) -> RpcResult {
+    Ok(Json::text(&String::from_utf8_lossy(
+        exchange.pass().await?.as_bytes(),
+    )))
+}
+
+/// Reads a single number as milliseconds, as the method does with the bounds of a range.
+async fn set_interval_mining(mut exchange: Exchange<'_>) -> RpcResult {
+    if let Some(Seconds(thousandths)) = exchange.param(0) {
+        let ms = thousandths.div_ceil(1000);
+        exchange.set_param(0, &Json::raw(format!("[{ms},{ms}]")));
     }
-    Ok(result)
+    exchange.answer("true").await
+}
+
+/// Returns the timestamp as a decimal text.
+async fn set_next_timestamp(exchange: Exchange<'_>) -> RpcResult {
+    let result = exchange.pass().await?;
+    Ok(exchange
+        .param(0)
+        .map_or(result, |Number::<u64>(timestamp)| {
+            Json::text(&timestamp.to_string())
+        }))
+}
+
+/// Refuses to drop a transaction that is mined.
+async fn drop_transaction(mut exchange: Exchange<'_>) -> RpcResult {
+    let hash: B256 = exchange.param(0).unwrap_or_default();
+    exchange.call = exchange.call.with_rule(Rule::UnlessMined(hash));
+    exchange
+        .pass()
+        .await
+        .map_err(|error| match error.rejection() {
+            Some(Rejection::AlreadyKnown) => RpcError::invalid_params(format!(
+                "Transaction {hash} cannot be dropped because it's already mined"
+            )),
+            _ => error,
+        })
+}
+
+/// Explains the refusals of [`Rule::NonceOnlyRises`].
+async fn set_nonce(exchange: Exchange<'_>) -> RpcResult {
+    exchange
+        .pass()
+        .await
+        .map_err(|error| match error.rejection() {
+            Some(Rejection::NonceTooLow { next, got }) => RpcError::server(format!(
+                "New nonce ({got}) must not be smaller than the existing nonce ({next})"
+            )),
+            Some(Rejection::InvalidTransaction(_)) => RpcError::internal(
+                "Cannot set account nonce when the transaction pool is not empty",
+            ),
+            _ => error,
+        })
+}
+
+/// Returns whether the account was impersonated.
+async fn stop_impersonating(exchange: Exchange<'_>) -> RpcResult {
+    exchange.pass().await?;
+    Ok(Json::bool(
+        exchange.call.outcome() != Some(Outcome::Flag(false)),
+    ))
 }

@@ -1,16 +1,20 @@
-//! Lets a habit read and change the parameters and the result of a call.
+//! Lets an adapter read and change the parameters and the result of a call.
 //!
 //! A parameter that cannot be read counts as absent here, so that the method itself reports it.
 
 use crate::{
     context::call::{Call, RpcResult},
-    methods::{forked, table::Method},
+    methods::{
+        forked,
+        table::{Method, Parameter},
+    },
     protocol::{
         error::RpcError,
         format::{Json, Object},
         params::{Argument, Fields, Input, Params},
     },
 };
+use alloy::{eips::BlockId, rpc::types::state::StateOverride};
 use futures::future::BoxFuture;
 use serde_json::Value;
 use std::borrow::Cow;
@@ -50,6 +54,31 @@ impl<'a> Exchange<'a> {
     /// Returns a field of the first parameter.
     pub(super) fn field<T: Argument>(&self, name: &str) -> Option<T> {
         self.read(0, |json| Fields::parse(json).ok()?.get(&[name]).ok()?)
+    }
+
+    /// Returns whether the first parameter has one of these fields.
+    pub(super) fn has_field(&self, names: &[&str]) -> bool {
+        self.read(0, |json| Fields::parse(json).ok()?.raw(names).map(drop))
+            .is_some()
+    }
+
+    /// Returns the number of the block that the call names, and that of the newest block.
+    pub(super) fn block_and_head(&self) -> Option<(u64, u64)> {
+        let index = self
+            .method
+            .parameters
+            .iter()
+            .position(Parameter::is::<BlockId>);
+        let head = self.call.backend.local().head().header.number;
+        Some((self.param(index.unwrap_or(1))?, head))
+    }
+
+    /// Returns whether a call's overrides give an account both a whole storage and single slots.
+    pub(super) fn overrides_storage_twice(&self) -> bool {
+        let overrides = self.param::<StateOverride>(2).unwrap_or_default();
+        overrides
+            .values()
+            .any(|account| account.state.is_some() && account.state_diff.is_some())
     }
 
     /// Replaces the parameter at a position, or adds it.
@@ -104,6 +133,17 @@ impl<'a> Exchange<'a> {
         other.method = method.ok_or_else(|| RpcError::method_not_found(name))?;
         other.call.method = name;
         other.pass().await
+    }
+
+    /// Runs Praline's own method, and puts other JSON in place of its result.
+    pub(super) async fn answer(self, json: &'static str) -> RpcResult {
+        self.pass().await.map(|_| Json::raw(json))
+    }
+
+    /// Runs a method that signs a transaction, and returns only the transaction's encoding.
+    pub(super) async fn signed_bytes(self) -> RpcResult {
+        self.edit_result(|signed| *signed = signed["raw"].take())
+            .await
     }
 
     /// Runs Praline's own method, and changes its result unless that is `null`.

@@ -1,0 +1,168 @@
+//! Attaches rules to a command, by which the leader completes, refuses or continues it.
+//!
+//! A node that looked at the chain and then chose what to write would miss the writes in between.
+//! So it sends the plain command with its rules, and the leader applies them to the very chain that
+//! the command changes. The log has only the results, so no rule is ever stored.
+
+use super::{Cheat, Command, Conditions, Extension, Write};
+use crate::chaos::ChaosStep;
+use alloy::primitives::B256;
+use serde::{Deserialize, Serialize};
+
+/// A decision that a command leaves to the leader. New variants go to the end.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum Rule {
+    /// A transaction is completed or admitted in another way.
+    Send(SendRule),
+    /// The command is refused unless the chain meets these conditions.
+    OnlyIf(Box<Conditions>),
+    /// The command is refused as "already known" if this transaction is in a block.
+    UnlessMined(B256),
+    /// An unsigned transaction describes a pooled one, which is sent again.
+    Resends {
+        /// The new price, in wei.
+        price: Option<u128>,
+        /// The new gas limit.
+        gas: Option<u64>,
+    },
+    /// A nonce can only be raised, and only while the pool is empty.
+    NonceOnlyRises,
+    /// The next block may have its parent's timestamp only if blocks share seconds anyway.
+    NeedsLaterTimestamp,
+    /// The values for storage slots are added to the present ones.
+    AddsToSlots,
+    /// A fixed step between timestamps overrides an interval of 0 between blocks.
+    ZeroIntervalKeepsStep,
+    /// The interval, by default one second, lies between the blocks and not before the first one.
+    FirstBlockAtOnce,
+    /// Automine and interval mining do not switch each other off.
+    KeepsOtherMiningMode,
+    /// Both automine and interval mining are switched off.
+    StopsAllMining,
+    /// A stopped miner returns to the configured block time, or else begins with a block.
+    ResumesMining,
+    /// Blocks follow until they take no further transaction from the pool.
+    ThenMinesPool,
+    /// An empty block follows, unless it would take waiting transactions along.
+    ThenMinesEmptyBlock,
+    /// The waiting transactions that no longer fit into a block are dropped.
+    ThenDropsOversized,
+    /// A chain without blocks gets a genesis block of the present time.
+    ThenRenewsGenesis,
+    /// The outcome is `Transaction`, with the hash of the newest block.
+    AnswersWithHead,
+    /// The outcome is `Seconds`: how far the chain's time is from real time, or from the newest
+    /// block if timestamps have a fixed step.
+    AnswersWithTimeOffset,
+    /// The outcome is `Flag`: whether the account was impersonated.
+    AnswersIfImpersonated,
+}
+
+/// A rule with which a transaction can still share a block with others. New variants go to the end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum SendRule {
+    /// The estimate is the lowest gas that works.
+    EstimatesExactly,
+    /// The estimate is the gas that the transaction spends, if that works.
+    EstimatesSpentGas,
+    /// If the estimate fails, the transaction gets the gas of a whole block.
+    SurvivesFailedEstimate,
+    /// The estimate always runs and must succeed. The default gas is only a minimum.
+    ServesAsEstimate,
+    /// If this is the default gas, a higher estimate replaces it once new state costs more
+    /// (EIP-8037).
+    RaisesOutdatedGas(u64),
+    /// The gas cap of EIP-7825 applies, even if the chain spec has none.
+    CapsGas,
+    /// The default fee cap is the suggested gas price.
+    CapsFeeAtGasPrice,
+    /// The default fee cap is the highest base fee that the next three blocks can have.
+    CapsFeeForThreeBlocks,
+    /// The fee cap must reach the base fee, and any higher fee cap replaces a pooled transaction.
+    BidsByFeeCap,
+    /// With automine, a transaction that the next block cannot take is refused.
+    NeverWaits,
+}
+
+impl SendRule {
+    /// Returns whether this is one of `rules`.
+    pub fn is_in(self, rules: &[Rule]) -> bool {
+        rules.contains(&Rule::Send(self))
+    }
+}
+
+/// A command with its rules.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RuledCommand {
+    pub(super) subject: Subject,
+    pub(super) rules: Vec<Rule>,
+}
+
+/// The commands that can have rules. A [`Command`] here would let messages nest without an end.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum Subject {
+    Write(Write),
+    AccountCheats(Vec<Cheat>),
+    Chaos(ChaosStep),
+}
+
+impl RuledCommand {
+    /// Returns the command without its rules.
+    pub fn plain(&self) -> Command {
+        match self.subject.clone() {
+            Subject::Write(write) => write.into(),
+            Subject::AccountCheats(cheats) => Extension::AccountCheats(cheats).into(),
+            Subject::Chaos(step) => Extension::Chaos(step).into(),
+        }
+    }
+}
+
+impl Command {
+    /// Adds rules to a plain command. Rules that cannot concern its kind are left out.
+    #[doc(hidden)]
+    pub fn with_rules(mut self, mut rules: Vec<Rule>) -> Self {
+        if self.transaction_mut().is_none() {
+            rules.retain(|rule| !matches!(rule, Rule::Send(_)));
+        }
+        let subject = match self {
+            _ if rules.is_empty() => return self,
+            Self::Write(write) => Subject::Write(write),
+            Self::Extension(Extension::AccountCheats(cheats)) => Subject::AccountCheats(cheats),
+            Self::Extension(Extension::Chaos(step)) => Subject::Chaos(step),
+            Self::Extension(_) => return self,
+        };
+        Extension::Ruled(Box::new(RuledCommand { subject, rules })).into()
+    }
+
+    /// Returns the command's rules.
+    #[doc(hidden)]
+    pub fn rules(&self) -> &[Rule] {
+        match self {
+            Self::Extension(Extension::Ruled(ruled)) => &ruled.rules,
+            _ => &[],
+        }
+    }
+
+    /// Returns a copy of the command without its rules.
+    #[doc(hidden)]
+    pub fn without_rules(&self) -> Self {
+        match self {
+            Self::Extension(Extension::Ruled(ruled)) => ruled.plain(),
+            plain => plain.clone(),
+        }
+    }
+
+    /// Returns the transaction that a plain command sends, at once or through a chaos URL.
+    #[doc(hidden)]
+    pub fn transaction_mut(&mut self) -> Option<&mut Write> {
+        match self {
+            Self::Write(
+                write @ (Write::Transaction(_) | Write::Unsigned(_) | Write::Permitted { .. }),
+            ) => Some(write),
+            Self::Extension(Extension::Chaos(ChaosStep::Send { write, .. })) => Some(write),
+            _ => None,
+        }
+    }
+}

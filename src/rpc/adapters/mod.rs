@@ -1,0 +1,117 @@
+//! Answers as an imitated node does. Each such node has one directory here.
+//!
+//! An adapter only translates. It changes a call's parameters, its result or its typed error, and
+//! names the [rules](praline_chain::command::Rule) that the leader applies to the call's write.
+//!
+//! *Invariants.* No other layer asks which node is imitated, and no adapter reads the text of an
+//! error (`tests/layers.rs`). A method's permission is checked before its adapter runs, so an
+//! adapter must not do what needs a higher one.
+
+mod anvil;
+mod exchange;
+mod failures;
+mod ganache;
+mod hardhat;
+pub(crate) mod persona;
+#[cfg(test)]
+mod tests;
+
+use crate::{
+    context::{
+        call::{Call, RpcResult},
+        node::Node,
+    },
+    methods::{forked, table::Method},
+    protocol::{
+        error::{ErrorProfile, Failures, RpcError},
+        format::Json,
+        like::Like,
+    },
+};
+use exchange::Exchange;
+use futures::{FutureExt as _, future::BoxFuture};
+use persona::{ByMethod, OWN, Persona};
+
+/// A function that stands around a method.
+type Translation = fn(Exchange<'_>) -> BoxFuture<'_, RpcResult>;
+
+/// Defines a table whose rows have the names of methods, and their [`Translation`].
+macro_rules! translations {
+    ($($($name:literal)|+ => $function:expr;)*) => {
+        &[$((&[$($name),+], |exchange| Box::pin($function(exchange)))),*]
+    };
+}
+use translations;
+
+fn row<T: Copy>(table: ByMethod<T>, method: &str) -> Option<T> {
+    let row = table.iter().find(|(names, _)| names.contains(&method));
+    row.map(|(_, value)| *value)
+}
+
+fn persona_of(node: &Node) -> &'static Persona {
+    node.like.map_or(&OWN, Like::persona)
+}
+
+impl Node {
+    /// Returns the node with the behaviour of `--like`, and the errors of `--errors`.
+    pub(crate) fn imitating(mut self, like: Option<Like>, errors: ErrorProfile) -> Self {
+        (self.like, self.errors) = (like, errors);
+        self.conventions = persona_of(&self).conventions;
+        self.conventions.locates_failures = errors == ErrorProfile::Ganache;
+        self
+    }
+}
+
+/// Returns the result of a method that always has the same one in the imitated node.
+pub(crate) fn constant(node: &Node, method: &str) -> Option<Json> {
+    row(persona_of(node).constants, method).map(Json::raw)
+}
+
+/// Runs a method behind the adapter of the imitated node. Without one, nothing is boxed.
+pub(crate) fn run<'a>(
+    method: &'a Method,
+    call: Call,
+    params: Option<&'a str>,
+) -> impl Future<Output = RpcResult> + Send + 'a {
+    let node = &call.node;
+    if (node.like, node.errors, node.failures) == (None, ErrorProfile::Geth, Failures::InReceipts) {
+        return forked::run(method, call, params).left_future();
+    }
+    Box::pin(imitate(method, call, params)).right_future()
+}
+
+async fn imitate(method: &Method, mut call: Call, params: Option<&str>) -> RpcResult {
+    let (persona, name) = (persona_of(&call.node), call.method);
+    if let Some(result) = constant(&call.node, name) {
+        return Ok(result);
+    }
+    call.rules = row(persona.rules, name)
+        .unwrap_or(persona.send_rules)
+        .into();
+    let original = Exchange::new(method, call, params);
+    let result = match row(persona.translations, name) {
+        Some(translate) => translate(original.clone()).await,
+        None => original.pass().await,
+    };
+    let result = result.map_err(|error| {
+        let wording = match original.call.node.errors {
+            ErrorProfile::Geth => None,
+            ErrorProfile::Anvil => anvil::errors::of_call(&original, &error),
+            ErrorProfile::Ganache => ganache::errors::of_call(&original, &error),
+            ErrorProfile::Hardhat => hardhat::errors::of_call(&original, &error),
+        };
+        wording.map_or(error, |(code, message)| RpcError::worded(code, message))
+    })?;
+    failures::check_sent(&original.call, &result).await?;
+    Ok(result)
+}
+
+/// Gives an error the code and the text of `--errors`, as far as they follow from its cause alone.
+pub(crate) fn styled_error(node: &Node, error: RpcError) -> RpcError {
+    match node.errors {
+        ErrorProfile::Geth => error,
+        ErrorProfile::Anvil => error.into_anvil(),
+        ErrorProfile::Ganache => error.into_ganache(),
+        ErrorProfile::Hardhat => error.into_hardhat(),
+    }
+}

@@ -1,0 +1,83 @@
+//! Describes an imitated node by its differences from Praline.
+
+use super::{Translation, anvil, ganache, hardhat};
+use crate::protocol::{conventions::Conventions, like::Like};
+use praline_chain::{command::Rule, spec::habits::Habits};
+
+/// The names of methods, with what applies to each of them.
+pub(super) type ByMethod<T> = &'static [(&'static [&'static str], T)];
+
+/// The behaviour that tools expect of a dev node.
+#[derive(Debug)]
+#[non_exhaustive]
+#[allow(clippy::struct_excessive_bools)] // independent habits, not the states of one machine
+pub struct Persona {
+    /// The value of `--like`.
+    pub name: &'static str,
+    /// The executable or symlink names that select it.
+    pub programs: &'static [&'static str],
+    /// The first line of `--version`.
+    pub version: &'static str,
+    /// The config keys with different defaults, and their values in flag syntax.
+    pub defaults: &'static [(&'static str, &'static str)],
+    /// Whether an ephemeral chain has the accounts of a random mnemonic.
+    pub has_random_accounts: bool,
+    /// Whether artifacts are loaded from the Hardhat project that contains the working directory.
+    pub(crate) finds_artifacts: bool,
+    /// Whether a start does what anvil's does: it prints anvil's lines, and gives block 1 the
+    /// chosen base fee.
+    #[doc(hidden)]
+    pub starts_like_anvil: bool,
+    /// The lines that follow the first one of `--version`. Cannon reads the date to refuse old
+    /// builds.
+    #[doc(hidden)]
+    pub build_lines: &'static str,
+    /// Whether a start does what ganache's does: it locks the accounts on request, mines a block on
+    /// top of a fork, and gives an ephemeral chain a network id of its own.
+    #[doc(hidden)]
+    pub starts_like_ganache: bool,
+    /// The habits that the chain itself has to know.
+    #[doc(hidden)]
+    pub habits: Habits,
+    pub(super) conventions: Conventions,
+    /// The rules that the leader applies to a method's write.
+    pub(super) rules: ByMethod<&'static [Rule]>,
+    /// The rules of all other methods. They concern only transactions.
+    pub(super) send_rules: &'static [Rule],
+    pub(super) translations: ByMethod<Translation>,
+    /// The JSON of results that never change.
+    pub(super) constants: ByMethod<&'static str>,
+}
+
+/// Praline without `--like`.
+pub(super) const OWN: Persona = Persona {
+    name: "praline",
+    programs: &[],
+    version: "",
+    defaults: &[],
+    has_random_accounts: false,
+    finds_artifacts: false,
+    starts_like_anvil: false,
+    build_lines: "",
+    starts_like_ganache: false,
+    habits: Habits::NONE,
+    conventions: Conventions::OWN,
+    rules: &[],
+    send_rules: &[],
+    translations: &[],
+    constants: &[],
+};
+
+impl Like {
+    /// All of them.
+    pub const ALL: [Self; 3] = [Self::Anvil, Self::Ganache, Self::Hardhat];
+
+    /// Returns what tools expect of this node.
+    pub const fn persona(self) -> &'static Persona {
+        match self {
+            Self::Anvil => &anvil::PERSONA,
+            Self::Ganache => &ganache::PERSONA,
+            Self::Hardhat => &hardhat::PERSONA,
+        }
+    }
+}

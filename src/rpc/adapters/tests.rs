@@ -1,0 +1,20 @@
+//! Checks the tables. `tests/projects/like` compares the adapters with the real nodes.
+
+use super::persona::ByMethod;
+use crate::{Like, methods};
+use std::collections::BTreeSet;
+
+fn check_names<T>(like: Like, table: ByMethod<T>) {
+    let mut unused: BTreeSet<_> = methods::all().flat_map(|method| method.names).collect();
+    for name in table.iter().flat_map(|(names, _)| *names) {
+        assert!(unused.remove(name), "{like:?}: {name}");
+    }
+}
+
+#[test]
+fn each_row_names_methods_that_exist_and_no_method_has_two_rows() {
+    for like in Like::ALL {
+        check_names(like, like.persona().translations);
+        check_names(like, like.persona().rules);
+    }
+}
