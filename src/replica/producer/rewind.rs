@@ -77,8 +77,14 @@ impl Producer {
             return refuse_unproposed(vec![submission.reply]);
         };
         let history = &*self.shared.archive;
-        if let Err(error) = chain.rollback_target(depth, "Rollback", history) {
-            return refuse(submission.reply, error);
+        let mut extension = match chain.rollback_target(depth, "Rollback", history) {
+            Ok(target) => chain.keeping_earlier_time(&target),
+            Err(error) => return refuse(submission.reply, error),
+        };
+        if let Some(needed) = extension.clone()
+            && !self.all_know(needed).await
+        {
+            extension = None;
         }
         let body = match cheats {
             LaterCheats::Kept => Body::Rewind {
@@ -87,7 +93,13 @@ impl Producer {
             },
             LaterCheats::Removed => Body::Cheat(Cheat::Rollback { depth }),
         };
-        self.propose_one(submission, body).await;
+        let answers = vec![Answer {
+            request: submission.request,
+            outcome: None,
+            complete: true,
+        }];
+        self.propose_envelope(answers, body, extension, Vec::new(), vec![submission.reply])
+            .await;
     }
 
     /// Replaces the newest blocks that are not final by blocks with the same transactions.

@@ -49,7 +49,7 @@ impl Producer {
     }
 
     /// Returns whether all members understand an extension. After a "no", the members are not asked again for a while.
-    async fn all_know(&mut self, extension: Extension) -> bool {
+    pub(super) async fn all_know(&mut self, extension: Extension) -> bool {
         let command = Command::Extension(extension);
         let protocol = command.requirement().protocol();
         if protocol >= self.lacked_protocol && self.environment.monotonic_ms() < self.next_probe_ms

@@ -195,7 +195,11 @@ async fn load_with(backend: &dyn Backend, dump: &Dump, mode: Mode) -> Result<(),
             .await;
         mined.map_err(|error| interrupted(error, "its accounts"))?;
     }
-    if let Some(write) = backend.local().return_to_chosen_base_fee() {
+    let settings = [
+        dump.clock_setting(backend.now_ms()),
+        backend.local().return_to_chosen_base_fee(),
+    ];
+    for write in settings.into_iter().flatten() {
         let written = retried(is_start, || backend.write(write.clone())).await;
         written.map_err(|error| interrupted(error, "its accounts"))?;
     }

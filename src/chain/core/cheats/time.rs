@@ -17,7 +17,7 @@
 //!
 //! `evm_revert` restores the clock's *offset*, so the clock shows the time as if nothing had happened meanwhile. A
 //! rollback and a reorg do not change the clock. A reset removes the offset. A loaded dump moves the clock forward to
-//! its newest block or its unused increase, never back.
+//! its newest block or its unused increase, and back only if the dumped clock was set back.
 //!
 //! With `clock = "genesis"` in the config (anvil's `--timestamp`), the clock starts at the genesis block's time with
 //! the first log entry.
@@ -28,7 +28,8 @@ mod tests;
 use super::settings::Settings;
 use crate::{
     Chain, Rejection,
-    command::{Cheat, Outcome},
+    block::BlockRecord,
+    command::{Cheat, Extension, Outcome},
 };
 use std::sync::Arc;
 
@@ -112,6 +113,28 @@ impl Chain {
             .increased_to
             .filter(|_| self.appendix.habits.time_goes_back);
         set_to.map_or(newest, |time| time.min(newest))
+    }
+
+    /// Returns the entry that keeps the clock running after a rollback to `target`, if the clock
+    /// was set back to before that block.
+    #[doc(hidden)]
+    pub fn keeping_earlier_time(&self, target: &BlockRecord) -> Option<Extension> {
+        let time = self.earliest_time();
+        (self.appendix.habits.time_goes_back && time < target.header.timestamp)
+            .then_some(Extension::KeepEarlierTime(time))
+    }
+
+    /// Returns the clock's offset for a dump, if a client has set the clock back. Other clocks
+    /// follow from the dump's newest block.
+    pub(crate) fn offset_if_set_back(&self) -> Option<i64> {
+        let offset = self.settings.time_offset_seconds;
+        let has_gone_back = self.appendix.times_ascend_from.is_some()
+            && offset < 0
+            && self.settings.block_timestamp_interval.is_none();
+        let goes_back = self.earliest_time() < self.head.header.timestamp;
+        i64::try_from(offset)
+            .ok()
+            .filter(|_| has_gone_back || goes_back)
     }
 
     /// Returns whether the next block may have a time before its parent's. It never leaves a hardfork that way.

@@ -17,6 +17,7 @@
 //! | `praline.fork` | the block from which the chain forks, with all facts, so that a load needs no network |
 //! | `praline.first_block` | the first kept block, if earlier ones were pruned |
 //! | `praline.earlier_hashes` | the hashes that BLOCKHASH reaches from that block, ascending |
+//! | `praline.clock_offset` | the clock's distance from real time in seconds, if it was set back |
 //! | `praline.rules` | the values of the flags that decide the results of transactions |
 //! | `gas_by_kind` of a transaction, `error` and `precompile` of a call | what `callTracer` shows beyond anvil's traces |
 //! | `praline.fork_flags` | a digest of the fork flags of the run that wrote the file |
@@ -40,6 +41,7 @@ mod traces;
 mod warnings;
 mod write;
 
+use crate::command::{Cheat, Write};
 use crate::{
     Chain, ForkRecord, Rejection, archive::store::StoreError, command::load::LoadPart,
     dump::recorded::Trace, fork::genesis_parts_except,
@@ -127,6 +129,8 @@ struct Extension {
     first_block: Option<u64>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     earlier_hashes: Vec<B256>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    clock_offset: Option<i64>,
 }
 
 fn known_format<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u32, D::Error> {
@@ -289,6 +293,13 @@ impl Dump {
     /// Returns the first kept block of the dumped chain, if earlier ones were pruned.
     pub fn first_kept_block(&self) -> Option<u64> {
         self.praline.as_ref()?.first_block
+    }
+
+    /// Returns the write that sets the clock back as far as that of the dumped chain.
+    #[doc(hidden)]
+    pub fn clock_setting(&self, now_ms: u64) -> Option<Write> {
+        let timestamp = (now_ms / 1000).saturating_add_signed(self.praline.as_ref()?.clock_offset?);
+        Some(Write::Cheat(Cheat::SetTime { timestamp, now_ms }))
     }
 
     /// Returns the entry with the hashes of the blocks before that one, if the dump has them.

@@ -154,6 +154,7 @@ fn write_all(
         marks: listing.marks,
         fork: fork_record(chain),
         fork_flags: options.fork_flags,
+        clock_offset: chain.offset_if_set_back(),
         rules: rules(chain, &head.header),
         first_block: Some(horizon.first_block())
             .filter(|first| *first > chain.spec().genesis.number),

@@ -422,8 +422,10 @@ impl Chain {
     /// Makes a block that follows the head the new head, without changing the state.
     pub(crate) fn set_next_head(&mut self, block: &BlockRecord, built_at_ms: u64) {
         let header = &block.header;
-        let is_older =
-            self.appendix.habits.time_goes_back && header.timestamp < self.head.header.timestamp;
+        // A dump can bring such a block to any chain, but its first one has another parent.
+        let is_older = header.timestamp < self.head.header.timestamp
+            && header.number > self.head.header.number
+            && (self.appendix.habits.time_goes_back || header.parent_hash == self.head.hash);
         if is_older || self.appendix.times_ascend_from > Some(header.number) {
             self.appendix.times_ascend_from = Some(header.number);
         }
