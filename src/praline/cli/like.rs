@@ -43,59 +43,67 @@ pub(super) fn version(words: &[OsString]) -> Option<String> {
     ))
 }
 
-/// The keys that rule out random accounts: they set the accounts, or load a chain that funds those of earlier starts.
-const WITH_ACCOUNTS: [&str; 6] = [
-    "accounts.mnemonic",
-    "account",
-    "chain.genesis_file",
-    "storage.data_dir",
-    "files.state",
-    "files.load_state",
+/// Where a chain comes from, ordered by how much of it is given.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Origin {
+    /// It begins and ends with this process.
+    New,
+    /// It continues blocks in which the dev accounts play no part.
+    OtherBlocks,
+    /// It may have accounts that an earlier start or a file has funded.
+    Stored,
+}
+
+const ORIGIN_BY_KEY: [(&str, Origin); 8] = [
+    ("chain.genesis_file", Origin::Stored),
+    ("storage.data_dir", Origin::Stored),
+    ("files.state", Origin::Stored),
+    ("files.load_state", Origin::Stored),
+    ("files.import_chain", Origin::OtherBlocks),
+    ("files.fork_facts", Origin::OtherBlocks),
+    ("fork.url", Origin::OtherBlocks),
+    ("fork.url_file", Origin::OtherBlocks),
 ];
 
-/// Sets a random mnemonic, if the imitated node uses one and no flag sets the accounts.
-pub(super) fn draw_accounts(settings: &mut Settings) -> Result<(), CliError> {
+impl Origin {
+    fn of(settings: &Settings, is_restored: bool) -> Self {
+        let given = ORIGIN_BY_KEY
+            .into_iter()
+            .filter_map(|(key, origin)| settings.get(key).map(|_| origin));
+        given
+            .chain(is_restored.then_some(Self::Stored))
+            .max()
+            .unwrap_or(Self::New)
+    }
+}
+
+/// Sets what the imitated node chooses anew for each chain, unless a flag or the chain itself has
+/// it. ganache draws its accounts, and takes the time as its network id, because Truffle takes an
+/// equal id to mean that its earlier deployments still exist.
+pub(super) fn add_defaults_of_new_chain(
+    settings: &mut Settings,
+    is_restored: bool,
+) -> Result<(), CliError> {
     let name = settings.get("server.like").and_then(|value| value.as_str());
-    let is_random =
-        personas().any(|persona| Some(persona.name) == name && persona.has_random_accounts);
-    if is_random && WITH_ACCOUNTS.iter().all(|key| settings.get(key).is_none()) {
-        let flag = "--like";
+    let Some(persona) = personas().find(|persona| Some(persona.name) == name) else {
+        return Ok(());
+    };
+    let (flag, origin, mut defaults) = ("--like", Origin::of(settings, is_restored), Vec::new());
+    if persona.has_random_accounts && origin < Origin::Stored && settings.get("account").is_none() {
         let phrase = random_phrase("12").map_err(|reason| CliError::Flag { flag, reason })?;
-        settings.set_text("accounts.mnemonic", &phrase, flag);
+        defaults.push(("accounts.mnemonic", phrase));
+    }
+    if persona.starts_like_ganache && origin == Origin::New {
+        defaults.push(("chain.network_id", clock::now_ms().to_string()));
+        defaults.push(("chain.difficulty", "1".to_owned()));
+    }
+    for (key, value) in defaults {
+        if settings.get(key).is_none() {
+            settings.set_text(key, &value, flag);
+        }
     }
     Ok(())
 }
-
-/// Gives a chain that ends with its process ganache's difficulty, and the time as its network id. Truffle takes an equal
-/// id to mean that its earlier deployments still exist. A stored chain keeps the values with which it began.
-pub(super) fn add_ephemeral_defaults(settings: &mut Settings) {
-    let name = settings.get("server.like").and_then(|value| value.as_str());
-    let is_ganache =
-        personas().any(|persona| Some(persona.name) == name && persona.starts_like_ganache);
-    if !is_ganache || WITH_HISTORY.iter().any(|key| settings.get(key).is_some()) {
-        return;
-    }
-    for (key, value) in [
-        ("chain.network_id", clock::now_ms()),
-        ("chain.difficulty", 1),
-    ] {
-        if settings.get(key).is_none() {
-            settings.set_text(key, &value.to_string(), "--like");
-        }
-    }
-}
-
-/// The keys with which a chain continues an earlier one.
-const WITH_HISTORY: [&str; 8] = [
-    "chain.genesis_file",
-    "storage.data_dir",
-    "files.state",
-    "files.load_state",
-    "files.import_chain",
-    "files.fork_facts",
-    "fork.url",
-    "fork.url_file",
-];
 
 fn flag_in(words: &[OsString]) -> Option<String> {
     let mut words = words.iter().filter_map(|word| word.to_str());

@@ -38,8 +38,7 @@ impl Cluster {
         let stands_in = path.is_none() && settings.get("server.like").is_some();
         let mut settings = settings.clone();
         if stands_in {
-            like::draw_accounts(&mut settings)?;
-            like::add_ephemeral_defaults(&mut settings);
+            like::add_defaults_of_new_chain(&mut settings, flags.restore.is_some())?;
         }
         let settings = &settings;
         let asked = flags.nodes.map(usize::from).or(stands_in.then_some(1));

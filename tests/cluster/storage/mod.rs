@@ -4,6 +4,7 @@ mod backup;
 mod chain_spec;
 mod dumps;
 mod identity;
+mod imitated;
 mod pruning;
 mod ranges;
 mod replay;

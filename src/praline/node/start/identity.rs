@@ -52,7 +52,7 @@ impl Mnemonic {
     /// Reads it from a config and the flags that it was made with.
     pub(crate) fn of(config: &Config, settings: &Settings) -> Self {
         match (settings.flag_of("accounts.mnemonic"), phrase_of(config)) {
-            (Some("--mnemonic-random"), Some(_)) => Self::Random,
+            (Some("--mnemonic-random" | "--like"), Some(_)) => Self::Random,
             (None, Some(DEFAULT_MNEMONIC)) => Self::Unnamed,
             _ => Self::Named,
         }

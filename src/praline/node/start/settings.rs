@@ -160,19 +160,21 @@ pub(in crate::node) fn resume(
 pub(in crate::node) fn keep_earlier_meaning(config: &mut Config, made: &ChainSpec) {
     keep_hardfork(config, made);
     keep_earlier_reading(config, made);
+    super::imitation::keep_stored_values(config, made);
 }
 
 /// Gives a config that names no hardfork the stored one, with the defaults that follow from it.
 fn keep_hardfork(config: &mut Config, made: &ChainSpec) {
     let [has_hardfork, has_gas_limit, has_difficulty] =
         ["hardfork", "gas_limit", "difficulty"].map(|key| config.is_written("chain", key));
+    let is_imitated = config.is_written("server", "like");
     let (asked, stored) = (&mut config.chain, made.genesis_rules().fork);
     // A genesis file in geth's format has a schedule of its own, and the library's config has no written keys.
     let is_default = !has_hardfork
         && asked.genesis.system_contracts
-        && asked.genesis_rules().fork == Hardfork::LATEST;
+        && (is_imitated || asked.genesis_rules().fork == Hardfork::LATEST);
     if !is_default
-        || stored == Hardfork::LATEST
+        || stored == asked.genesis_rules().fork
         || !made.genesis.system_contracts
         || asked.forks.family != made.forks.family
     {
