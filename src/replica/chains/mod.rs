@@ -390,11 +390,8 @@ impl Chains {
         let Ok((number, _)) = self.find(name) else {
             return Ok(false);
         };
-        main.write_extension(Extension::Catalogue(Arc::new(CatalogueChange::Delete(
-            number,
-        ))))
-        .await?;
-        Ok(true)
+        let deletion = Extension::Catalogue(Arc::new(CatalogueChange::Delete(number)));
+        Ok(main.write_extension(deletion).await? != praline_chain::command::Outcome::Flag(false))
     }
 
     /// Returns the chain whose log has the names.

@@ -6,6 +6,7 @@ use alloy::primitives::{Bytes, keccak256};
 use futures::{FutureExt as _, StreamExt as _};
 use praline_chain::{
     Chain, Rejection,
+    catalogue::CatalogueChange,
     command::{Answer, Body, Entry, Envelope, Extension, Outcome},
 };
 use praline_consensus::{MAX_ENTRY_BYTES, ProposeError};
@@ -71,9 +72,16 @@ impl Producer {
         if let Err(rejection) = block_in_place(check) {
             return submission.reply.send(Submitted::Rejected(rejection));
         }
+        let outcome = match extension {
+            // Of two clients that delete a chain at once, only one has found it.
+            Extension::Catalogue(change) if let CatalogueChange::Delete(number) = **change => {
+                Outcome::Flag(chain.catalogue().get(number).is_some())
+            }
+            _ => Outcome::Done,
+        };
         let answers = vec![Answer {
             request: submission.request,
-            outcome: Some(Outcome::Done),
+            outcome: Some(outcome),
             complete: true,
         }];
         let (answers, extension) = match extension {
