@@ -112,3 +112,17 @@ fn a_facts_file_of_a_later_format_is_refused_by_its_number() {
     let error = FactsFile::read(&path).unwrap_err();
     assert!(error.contains("it has format 4"), "{error}");
 }
+
+/// Dumps store a hash of this text, so a renamed field would make their forks begin anew.
+#[test]
+fn the_text_behind_the_digest_of_fork_flags_stays() {
+    let target = praline_replica::upstream::ForkTarget {
+        hardfork: Some(Hardfork::Cancun),
+        ..Default::default()
+    };
+    assert_eq!(
+        format!("{target:?}"),
+        "ForkTarget { url: None, block: None, transaction: None, network: None, chain_id: None, \
+         hardfork: Some(Cancun), gas_limit: None, keeps_delegations: false, only_new: false }"
+    );
+}
