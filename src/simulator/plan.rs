@@ -230,6 +230,8 @@ pub(super) struct ClusterConfig {
     pub(super) trials: Vec<Trial>,
     /// Whether the chain runs the Amsterdam hardfork.
     pub(super) is_amsterdam: bool,
+    /// One bit for each habit of another dev node.
+    pub(super) habits: u64,
     /// The number of blocks that leaders keep; `None`: all.
     pub(super) kept_blocks: Option<u64>,
     /// The time that they keep instead.
@@ -262,6 +264,7 @@ impl Default for ClusterConfig {
             responds_in_time: false,
             trials: Vec::new(),
             is_amsterdam: false,
+            habits: 0,
             kept_blocks: None,
             kept_seconds: None,
             has_chains: false,

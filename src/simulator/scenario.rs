@@ -72,12 +72,15 @@ fn spec_at(hardfork: Hardfork) -> Arc<ChainSpec> {
 
 /// Runs a plan and checks the result; `ended` receives the cluster.
 pub(super) async fn scenario(plan: RunPlan, ended: Rc<RefCell<Option<Cluster>>>) {
+    let mut spec = if plan.config.is_amsterdam {
+        spec_at(Hardfork::Amsterdam)
+    } else {
+        spec()
+    };
+    Arc::make_mut(&mut spec).local_mut().habits =
+        crate::workload::habits::from_bits(plan.config.habits);
     let common = Common {
-        spec: if plan.config.is_amsterdam {
-            spec_at(Hardfork::Amsterdam)
-        } else {
-            spec()
-        },
+        spec,
         consensus: plan.config.consensus.clone(),
         sizes: plan.config.sizes,
         timeout_ms: plan.config.timeout_ms,

@@ -56,6 +56,17 @@ fn a_cluster_runs_amsterdam() {
 }
 
 #[test]
+fn some_seeds_draw_habits() {
+    let habits_of = |seed| {
+        plan::RunPlan::new(seed, 0, &Settings::new(seed, 0).conditions)
+            .config
+            .habits
+    };
+    let drawn = (0..300).filter(|seed| habits_of(*seed) != 0).count();
+    assert!((20..80).contains(&drawn), "{drawn}");
+}
+
+#[test]
 fn a_cluster_prunes_its_history() {
     let pruned = |settings: &Settings| {
         let mut plan = plan::RunPlan::new(settings.seed, settings.steps, &settings.conditions);

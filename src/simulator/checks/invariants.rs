@@ -10,7 +10,7 @@ use parking_lot::{Mutex, MutexGuard};
 use praline_chain::{
     Chain,
     archive::Checkpoint as _,
-    command::{Body, Envelope, Outcome},
+    command::{Body, Envelope, Extension, Outcome},
 };
 use praline_consensus::{Application, ApplicationError, AppliedState, LogId, SnapshotSource};
 use praline_replica::Applier;
@@ -117,11 +117,16 @@ impl Invariants {
         after: &Chain,
     ) {
         let (at, leader) = at;
-        let entry = payload.and_then(|payload| Some(Envelope::decode(&payload.0).ok()?.entry));
+        let envelope = payload.and_then(|payload| Envelope::decode(&payload.0).ok());
+        // A member's first read logs the habits, under the number of the operation that reads.
+        let adopts_habits = envelope
+            .as_ref()
+            .is_some_and(|envelope| matches!(envelope.extension, Some(Extension::AdoptHabits(..))));
+        let entry = envelope.map(|envelope| envelope.entry);
         let skipped = payload.is_some() && before.position() == after.position();
         let finished: Vec<(RequestId, Outcome)> = entry
             .iter()
-            .filter(|_| !skipped)
+            .filter(|_| !skipped && !adopts_habits)
             // Skip the facts that a write needs: they are proposed before it, under the same operation number.
             .filter(|entry| !matches!(entry.body, Body::Facts(_)))
             .flat_map(|entry| &entry.answers)

@@ -58,6 +58,11 @@ const AMSTERDAM: u64 = 100;
 /// The random stream that selects these runs, chosen like [`RARE_STREAM`].
 const AMSTERDAM_STREAM: u64 = 902;
 
+/// The share of runs with habits of other dev nodes, in thousandths.
+const HABITS: u64 = 150;
+/// The random stream that selects these runs. The next one draws their habits.
+const HABITS_STREAM: u64 = 920;
+
 /// The share of runs that prune their history, in thousandths. They count as runs with checkpoints.
 const PRUNED: u64 = 100;
 /// The random stream that selects these runs, chosen like [`RARE_STREAM`].
@@ -110,6 +115,7 @@ impl ClusterConfig {
             responds_in_time: conditions.has(Condition::AnsweredInTime),
             trials: trials(random, conditions, timeout_ms),
             is_amsterdam: false,
+            habits: 0,
             kept_blocks: None,
             kept_seconds: None,
             has_chains: false,
@@ -215,6 +221,9 @@ impl RunPlan {
         let contracts = has(Condition::Contracts, 12, CONTRACTS);
         let has_rare = has(Condition::AllWrites, RARE_STREAM, RARE);
         config.is_amsterdam = has(Condition::Amsterdam, AMSTERDAM_STREAM, AMSTERDAM);
+        if has(Condition::AllWrites, HABITS_STREAM, HABITS) {
+            config.habits = Random::new(seed, HABITS_STREAM + 1).below(1 << 16);
+        }
         let prunes = has(Condition::Checkpoint, PRUNED_STREAM, PRUNED);
         config.has_chains = seed >= super::FIRST_SEED_WITH_CHAINS;
         config.kept_blocks = prunes.then_some(1 + seed % 8);

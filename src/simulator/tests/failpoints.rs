@@ -50,9 +50,9 @@ found! {
     a_read_without_a_read_index: ReadWithoutReadIndex, "", 0;
     a_lease_that_is_not_checked: LeaseNotChecked, "", 52;
     a_retry_that_is_not_recognized: RetryNotDeduplicated, "", 11;
-    a_stale_entry_that_is_applied: StaleEntryApplied, "", 27;
+    a_stale_entry_that_is_applied: StaleEntryApplied, "", 98;
     an_entry_that_is_applied_twice: AppliedTwice, "", 0;
-    a_tip_that_is_kept: SpeculativeChainKept, "", 27;
+    a_tip_that_is_kept: SpeculativeChainKept, "", 98;
     an_unknown_outcome_that_is_reported_as_a_failure: UnknownOutcomeDenied, "", 0;
     a_write_acknowledged_before_its_commit: AnsweredBeforeCommit, "", 0;
     a_member_that_continues_with_a_diverged_history: DivergedHistoryAccepted, "+old-majority", 0;

@@ -14,7 +14,7 @@ use crate::{
     },
 };
 use futures::future::{Either, select};
-use praline_chain::Rejection;
+use praline_chain::{Rejection, command::Command};
 use praline_replica::api::{Backend as _, WriteError};
 use std::{pin::pin, time::Duration};
 
@@ -66,7 +66,11 @@ async fn execute(
     let Some(write) = write(process, operation, number) else {
         return read(process, operation).await;
     };
-    match process.replica.write(write).await {
+    let written = match super::habits::with_rule(&process.replica.local(), write, number) {
+        Command::Write(write) => process.replica.write(write),
+        Command::Extension(extension) => process.replica.write_extension(extension),
+    };
+    match written.await {
         Ok(outcome) => Reply::Done(outcome),
         Err(WriteError::Rejected(rejection)) => {
             if matches!(rejection, Rejection::MissingFacts(_)) {

@@ -5,4 +5,5 @@
 pub(crate) mod chains;
 pub(crate) mod client;
 pub(crate) mod contracts;
+pub(crate) mod habits;
 mod writes;
