@@ -15,6 +15,7 @@ mod producer;
 mod reset;
 mod siblings;
 mod slow_transactions;
+mod steps;
 mod waiting;
 mod work;
 

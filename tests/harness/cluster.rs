@@ -297,6 +297,16 @@ impl Cluster {
         self.nodes.len() - 1
     }
 
+    /// Plans three nodes that imitate another dev node.
+    pub(crate) fn planned_like(node: &str) -> Self {
+        let cluster = Self::planned(&Options::default());
+        cluster.edit_config(|config| match config.split_once("[server]\n") {
+            Some((before, after)) => format!("{before}[server]\nlike = \"{node}\"\n{after}"),
+            None => format!("{config}\n[server]\nlike = \"{node}\"\n"),
+        });
+        cluster
+    }
+
     /// Starts three nodes.
     pub(crate) async fn three() -> Self {
         Self::start(&Options::default()).await

@@ -1,5 +1,8 @@
 //! Lists the calls that take more than one step. Every other call has one write, and its result
 //! follows from that write. `docs/rpc.md` tells users what they can see between the steps.
+//!
+//! Two single writes also let others in. Long mining takes turns so that it blocks nobody, and a
+//! new fork is followed by settings that first need values from its network.
 
 use parking_lot::Mutex;
 use praline_chain::{Rejection, command::Outcome};

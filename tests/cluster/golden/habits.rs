@@ -1,7 +1,7 @@
 //! Tests the entries of `--like` that came with 0.6.0, and chains whose time has gone back.
 
 use super::{ended, make::pack_dir, old_programs_by_flag, unpack};
-use crate::harness::{Cluster, Node, Options, Running, alone_with, chains::backup, quantity};
+use crate::harness::{Cluster, Node, Running, alone_with, chains::backup, quantity};
 use serde_json::json;
 use std::path::{Path, PathBuf};
 
@@ -17,15 +17,6 @@ async fn goes_back(node: &Node) -> bool {
     node.ask("evm_setTime", json!([IN_2018])).await;
     node.ask("evm_mine", json!([])).await;
     (IN_2018..IN_2018 + 3600).contains(&quantity(&node.head().await["timestamp"]))
-}
-
-fn like_anvil() -> Cluster {
-    let cluster = Cluster::planned(&Options::default());
-    cluster.edit_config(|config| match config.split_once("[server]\n") {
-        Some((before, after)) => format!("{before}[server]\nlike = \"anvil\"\n{after}"),
-        None => format!("{config}\n[server]\nlike = \"anvil\"\n"),
-    });
-    cluster
 }
 
 #[tokio::test]
@@ -58,7 +49,7 @@ async fn the_habits_in_a_store_and_in_a_log_of_0_6_0_are_read() {
 
 #[tokio::test]
 async fn a_block_that_is_older_than_its_parent_reaches_filters_members_dumps_and_backups() {
-    let mut cluster = like_anvil().started().await;
+    let mut cluster = Cluster::planned_like("anvil").started().await;
     let follower = cluster.follower().await;
     let node = &cluster.nodes[follower];
     let filter = node.ask("eth_newBlockFilter", json!([])).await;
@@ -112,7 +103,7 @@ async fn time_goes_back_once_all_members_are_upgraded() {
         {
             continue;
         }
-        let mut cluster = like_anvil();
+        let mut cluster = Cluster::planned_like("anvil");
         for node in &mut cluster.nodes {
             node.start_through(&old.iter().map(String::as_str).collect::<Vec<_>>());
         }

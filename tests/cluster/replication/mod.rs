@@ -13,4 +13,5 @@ mod majority;
 mod membership;
 mod namespaces;
 pub(crate) mod one_url;
+mod races;
 mod writes;
