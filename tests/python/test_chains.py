@@ -53,8 +53,8 @@ def test_chains_are_configured_created_listed_and_deleted() -> None:
         assert (provider.delete_chain("copy"), provider.delete_chain("copy")) == (True, False)
         with pytest.raises(PralineError, match="no chain `copy`, only main, 901, 902"):
             provider.chain("copy")
-        with pytest.raises(PralineError, match="chainid"):
-            provider.create_chain("other", chainid=5)
+        with pytest.raises(PralineError, match="chainnumber"):
+            provider.create_chain("other", chainnumber=5)
     with pytest.raises(ConnectionError):
         side.list_chains()
 

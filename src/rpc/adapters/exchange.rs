@@ -103,8 +103,10 @@ impl<'a> Exchange<'a> {
         let changed = self.read(0, |json| {
             let fields = Fields::parse(json).ok()?;
             // Keys are written without escapes, and no method knows one that needs them.
-            let is_kept =
-                |key: &str| key != name && key.bytes().all(|byte| byte.is_ascii_alphanumeric());
+            let is_kept = |key: &str| {
+                !key.eq_ignore_ascii_case(name)
+                    && key.bytes().all(|byte| byte.is_ascii_alphanumeric())
+            };
             Some(Json::object(|object: &mut Object<'_>| {
                 for (key, old) in fields.iter().filter(|(key, _)| is_kept(key)) {
                     object.key(key).extend_from_slice(old.text.as_bytes());

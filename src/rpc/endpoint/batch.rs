@@ -14,7 +14,7 @@ use crate::{
         error::RpcError,
         jsonrpc::{self, Malformed, Request},
         limits::Limits,
-        params::{Budget, Params},
+        params::{Budget, Fields, Params},
         response::{Reply, ResponseMemory},
     },
 };
@@ -23,7 +23,6 @@ use futures::{
     future::{self, BoxFuture},
     stream::FuturesOrdered,
 };
-use serde::{Deserialize, de::IgnoredAny};
 use serde_json::value::RawValue;
 use std::{pin::Pin, sync::Arc, task::Poll};
 use tokio::sync::OwnedSemaphorePermit;
@@ -220,15 +219,9 @@ fn one_commit<'a>(mut cheats: impl Iterator<Item = Entry<'a>>) -> Vec<Entry<'a>>
 
 /// Returns whether the first parameter is a transaction without a gas limit.
 fn lacks_gas(request: &Request<'_>, budget: &Budget<'_>) -> bool {
-    #[derive(Deserialize)]
-    struct Transaction {
-        #[serde(alias = "gasLimit")]
-        gas: Option<IgnoredAny>,
-    }
     let params = Params::parse(request.params, budget).ok();
-    let first = params.as_ref().and_then(|params| params.raw(0));
-    let transaction = first.and_then(|json| serde_json::from_str::<Transaction>(json).ok());
-    transaction.is_some_and(|transaction| transaction.gas.is_none())
+    let fields = params.and_then(|params| Fields::parse(params.input(0)?).ok());
+    fields.is_some_and(|fields| fields.raw(&["gas", "gasLimit"]).is_none())
 }
 
 /// Returns the size of a call's id. The parsed call is not kept, because a batch may wait for a long time.

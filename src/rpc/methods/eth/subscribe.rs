@@ -81,7 +81,7 @@ struct ReceiptsQuery(Vec<B256>);
 
 impl Argument for ReceiptsQuery {
     fn read(json: Input<'_>) -> Result<Self, String> {
-        let hashes = Fields::parse(json)?.get(&["transactionHashes", "TransactionHashes"])?;
+        let hashes = Fields::parse(json)?.get(&["transactionHashes"])?;
         Ok(Self(hashes.unwrap_or_default()))
     }
 }

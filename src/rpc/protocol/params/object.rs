@@ -4,7 +4,8 @@ use super::{Argument, Budget, Input, json_kind};
 use serde_json::value::RawValue;
 use std::collections::BTreeMap;
 
-/// The fields of an object by name. Unknown ones are ignored, as in all nodes.
+/// The fields of an object by name. Unknown ones are ignored, as in all nodes. As in geth, a name
+/// matches in any letter case, because Go's clients capitalize some.
 #[derive(Debug)]
 pub(crate) struct Fields<'a> {
     members: BTreeMap<String, &'a RawValue>,
@@ -22,12 +23,21 @@ impl<'a> Fields<'a> {
             .map_err(|_| "not a JSON object".to_owned())
     }
 
+    fn member(&self, name: &str) -> Option<&'a RawValue> {
+        let in_any_case = || {
+            self.members
+                .iter()
+                .find(|(key, _)| key.eq_ignore_ascii_case(name))
+        };
+        Some(self.members.get_key_value(name).or_else(in_any_case)?.1)
+    }
+
     /// Rejects fields with other names. Use this where a misspelled field would silently change the result.
     pub(crate) fn only(&self, names: &[&str]) -> Result<(), String> {
         match self
             .members
             .keys()
-            .find(|name| !names.contains(&name.as_str()))
+            .find(|name| !names.iter().any(|known| known.eq_ignore_ascii_case(name)))
         {
             Some(name) => Err(format!(
                 "unknown key \"{name:.80}\"; the keys are {}",
@@ -41,8 +51,8 @@ impl<'a> Fields<'a> {
     pub(crate) fn raw(&self, names: &[&str]) -> Option<&'a str> {
         names
             .iter()
-            .filter_map(|name| self.members.get(*name))
-            .map(|value| value.get())
+            .filter_map(|name| self.member(name))
+            .map(RawValue::get)
             .find(|json| *json != "null")
     }
 
@@ -54,11 +64,7 @@ impl<'a> Fields<'a> {
     /// Reads the first of `names` that exists and is not `null`. An error names the field.
     pub(crate) fn get<T: Argument>(&self, names: &[&str]) -> Result<Option<T>, String> {
         for name in names {
-            if let Some(value) = self
-                .members
-                .get(*name)
-                .filter(|value| value.get() != "null")
-            {
+            if let Some(value) = self.member(name).filter(|value| value.get() != "null") {
                 return T::read(self.budget.input(value.get()))
                     .map(Some)
                     .map_err(|problem| format!("{name}: {problem}"));
