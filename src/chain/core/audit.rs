@@ -150,8 +150,9 @@ impl Auditor<'_> {
         self.same("transactions.hash", transaction.hash(), &hash, by)?;
         // An impersonated account has no signature (see `accounts::impersonate`), nor has a deposit.
         let signature = transaction.envelope.signature();
-        let marked = U256::from_be_slice(transaction.sender.as_slice());
-        if (signature.r() == marked && signature.s() == U256::ONE) || transaction.is_deposit() {
+        let is_marked = signature.r() == crate::accounts::impersonation_mark(transaction.sender)
+            || (signature.r().is_zero() && transaction.sender.is_zero());
+        if (is_marked && signature.s() == U256::ONE) || transaction.is_deposit() {
             return Ok(());
         }
         let signer = transaction.envelope.recover_signer().ok();

@@ -200,13 +200,23 @@ pub fn mnemonic_from_ganache_seed(seed: &str) -> Result<String, AccountError> {
 /// 1 as `s`, so equal transactions of two senders have different hashes.
 pub fn impersonate(transaction: TypedTransaction, sender: Address) -> SignedTransaction {
     let (transaction, sidecar) = split_sidecar(transaction);
-    let r = U256::from_be_slice(sender.as_slice());
+    let r = impersonation_mark(sender);
     assemble(
         transaction,
         sidecar,
         Signature::new(r, U256::from(1), false),
         sender,
     )
+}
+
+/// Returns the `r` of an impersonated sender. Go's clients reject a whole block for an `r` of zero,
+/// so the zero address gets the first number that is no address.
+pub(crate) fn impersonation_mark(sender: Address) -> U256 {
+    if sender.is_zero() {
+        U256::ONE << 160
+    } else {
+        U256::from_be_slice(sender.as_slice())
+    }
 }
 
 /// The signed part of a transaction, which has no blobs.

@@ -127,7 +127,7 @@ impl<'a> Mined<'a> {
 fn impersonated(transaction: &SignedTransaction) -> bool {
     let signature = transaction.envelope.signature();
     let unsigned = signature.s() == U256::from(1) || signature.s().is_zero();
-    unsigned && signature.r() <= U256::from_be_slice(transaction.sender.as_slice())
+    unsigned && signature.r() <= crate::accounts::impersonation_mark(transaction.sender)
 }
 
 /// Returns anvil's hash of a transaction. For an impersonated account, anvil also hashes the sender, because equal
