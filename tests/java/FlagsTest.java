@@ -3,6 +3,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import contracts.Token;
 import org.junit.jupiter.api.Test;
+import org.web3j.protocol.exceptions.TransactionException;
 
 /** Tests the flags that change what web3j sees. */
 class FlagsTest {
@@ -10,7 +11,7 @@ class FlagsTest {
   void gethLimitsRefusesTheDefaultSignatures() throws Exception {
     try (var chain = new Chain(Chain.Layout.THREE_NODES, "--geth-limits")) {
       var deployment = Token.deploy(chain.writer, Chain.ALICE, Chain.GAS, Chain.SUPPLY);
-      var message = assertThrows(RuntimeException.class, deployment::send).getMessage();
+      var message = assertThrows(TransactionException.class, deployment::send).getMessage();
       assertTrue(message.contains("only replay-protected"), message);
     }
   }

@@ -81,6 +81,10 @@ fn similar(parent: &Command, word: &str) -> Vec<String> {
 
 /// Returns a tip for a flag that only the main command has, or that names a part of the node's URL.
 fn for_flag(command: &Command, flag: &str) -> Option<String> {
+    if flag == "--dev" || flag.starts_with("--dev.") {
+        return Some("for a chain like that of `geth --dev`, pass `--nodes 1 --chain-id 1337 --geth-limits`; \
+             `--block-time` replaces `--dev.period`, and `--gas-limit` replaces `--dev.gaslimit`".to_owned());
+    }
     if command.get_name() == "node" {
         let (table, key) = flags::key_of(flag)?.split_once('.')?;
         return Some(format!(

@@ -103,6 +103,7 @@ pub(super) struct ChainSection {
     pub(super) default_transaction_gas: Option<Gas>,
     pub(super) suggested_tip: Option<Number>,
     pub(super) pool_balance_checks: Option<bool>,
+    pub(super) geth_limits: bool,
     pub(super) any_chain_id: bool,
     pub(super) lock_accounts: bool,
     #[serde(deserialize_with = "list")]

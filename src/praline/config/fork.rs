@@ -205,7 +205,7 @@ impl ForkSection {
             network: _, min_gas_price: _, coinbase: _, extra_data: _, auto_impersonate: _, code_size_limit: _,
             enforce_transaction_gas_limit: _, enforce_block_gas_limit: _, initcode_size_limit: _,
             memory_limit_bytes: _, default_gas_price: _, default_transaction_gas: _, suggested_tip: _,
-            pool_balance_checks: _, any_chain_id: _, lock_accounts: _, unlocked: _, genesis_as: _,
+            pool_balance_checks: _, geth_limits: _, any_chain_id: _, lock_accounts: _, unlocked: _, genesis_as: _,
         } = chain;
         // A flag sets both keys.
         #[rustfmt::skip]

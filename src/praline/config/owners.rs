@@ -51,7 +51,7 @@ const OWNERS: &[(&str, Owner, &str)] = &[
     ("chain", Owner::Log, "gas_limit min_gas_price coinbase extra_data default_gas_price suggested_tip default_transaction_gas \
         pool_balance_checks unlocked auto_impersonate"),
     ("chain", COPIED, "network_id"),
-    ("chain", COMPARED, "any_chain_id"),
+    ("chain", COMPARED, "any_chain_id geth_limits"),
     ("chain", PRIVATE, "lock_accounts"),
     ("mining", Owner::Log, "*"),
     ("accounts", Owner::Log, "*"),

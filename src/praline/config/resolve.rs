@@ -121,6 +121,7 @@ fn habits(file: &File, origins: &Provenance<'_>) -> Result<Habits, ConfigError> 
         .like
         .map_or(Habits::NONE, |like| like.persona().habits);
     habits.accepts_any_chain_id = file.chain.any_chain_id;
+    habits.has_geths_limits = file.chain.geth_limits;
     Ok(habits)
 }
 

@@ -47,6 +47,9 @@ pub fn stateless(transaction: &SignedTransaction, rules: &Rules<'_>) -> Result<(
     if transaction.is_deposit() {
         return limits(transaction, rules);
     }
+    if rules.spec.local().habits.has_geths_limits {
+        geths_limits(transaction, &rules.forks)?;
+    }
     type_allowed(envelope.ty(), &rules.forks)?;
     if let Some(got) = envelope.chain_id()
         && got != rules.chain_id
@@ -215,6 +218,37 @@ pub(crate) fn type_allowed(tx_type: u8, rules: &ForkRules) -> Result<(), Rejecti
         tx_type,
         needed: needed.name().into(),
     })
+}
+
+/// Refuses what geth refuses unless it is configured otherwise, in its order and with its messages.
+fn geths_limits(transaction: &SignedTransaction, forks: &ForkRules) -> Result<(), Rejection> {
+    const ETHER: u128 = 1_000_000_000_000_000_000;
+    let refuse = |reason: String| Err(Rejection::InvalidTransaction(reason));
+    let (envelope, gas) = (&transaction.envelope, transaction.envelope.gas_limit());
+    let fee = transaction.fee_cap().saturating_mul(gas.into());
+    if fee > ETHER {
+        #[allow(clippy::cast_precision_loss)] // the message has two decimals
+        let fee = fee as f64 / ETHER as f64;
+        return refuse(format!(
+            "tx fee ({fee:.2} ether) exceeds the configured cap (1.00 ether)"
+        ));
+    }
+    if envelope.chain_id().is_none() && forks.is_active(Hardfork::SpuriousDragon) {
+        return refuse("only replay-protected (EIP-155) transactions allowed over RPC".to_owned());
+    }
+    let (size, limit) = match transaction.sidecar {
+        Some(_) => (transaction.network_encoding().len(), 1 << 20),
+        None => (envelope.encode_2718_len(), 128 << 10),
+    };
+    if size > limit {
+        return refuse(format!(
+            "oversized data: transaction size {size}, limit {limit}"
+        ));
+    }
+    match forks.gas_caps().transaction {
+        cap if gas > cap => Err(Rejection::GasLimitTooHigh { cap, gas }),
+        _ => Ok(()),
+    }
 }
 
 fn limits(transaction: &SignedTransaction, rules: &Rules<'_>) -> Result<(), Rejection> {

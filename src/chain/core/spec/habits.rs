@@ -26,6 +26,8 @@ pub struct Habits {
     /// Whether a transaction may be signed for any chain. Followers need this habit too, so only a chain whose members
     /// share one config may have it.
     pub accepts_any_chain_id: bool,
+    /// Whether the pool refuses the transactions that geth refuses by default.
+    pub has_geths_limits: bool,
     /// Whether a dump lists the slots that were cleared, so that merging it into another chain clears them too.
     pub dumps_cleared_slots: bool,
     /// How calls treat the base fee.
@@ -84,6 +86,7 @@ impl Habits {
         creates_without_data: false,
         pools_underpriced: false,
         accepts_any_chain_id: false,
+        has_geths_limits: false,
         dumps_cleared_slots: false,
         call_base_fee: CallBaseFee::Checked,
     };

@@ -106,6 +106,7 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
         ("chain.memory_limit_bytes", "--memory-limit <BYTES>", "Maximum memory of an execution, in bytes [default: limited by gas]"),
         ("chain.enforce_block_gas_limit=false", "--disable-block-gas-limit", "Accept transactions with more gas than the block's limit"),
         ("chain.enforce_transaction_gas_limit", "--enable-tx-gas-limit --tx-gas-limit", "Enforce the gas limit of a transaction (EIP-7825), from Osaka on"),
+        ("chain.geth_limits", "--geth-limits", "Refuse the transactions that geth refuses by default: those without a chain id, and those above its limits for size, fee and gas"),
         ("chain.any_chain_id", "--any-chain-id", "Accept transactions that are signed for any chain, as py-evm does. This needs `--ephemeral`"),
         ("chain.pool_balance_checks=false", "--disable-pool-balance-checks", "Accept transactions whose sender lacks funds"),
     ]),
