@@ -218,6 +218,9 @@ impl Applier {
             .archive
             .append(&changes, chain.state(), Arc::new(checkpoint))
             .map_err(fatal)?;
+        self.shared
+            .archive
+            .note_removed(&changes, removed.as_deref().unwrap_or_default());
         let executable = chain
             .newly_executable(&self.shared.head(), &admitted, &changes)
             .map_err(fatal)?;

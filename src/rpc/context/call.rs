@@ -385,6 +385,19 @@ impl Call {
             .await
     }
 
+    /// Finds a block as [`Self::block`] does, or by its hash one that a recent reorg has replaced.
+    pub(crate) async fn block_or_replaced(
+        &self,
+        id: BlockId,
+    ) -> Result<Option<Arc<BlockRecord>>, RpcError> {
+        Ok(self.block(id).await?.or_else(|| match id {
+            BlockId::Hash(hash) if hash.require_canonical != Some(true) => {
+                self.backend.archive().replaced_block(hash.block_hash)
+            }
+            _ => None,
+        }))
+    }
+
     /// Finds a block, or returns an error if it does not exist.
     pub(crate) async fn existing_block(
         &self,

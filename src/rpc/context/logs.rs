@@ -128,6 +128,7 @@ impl Search {
         let (from, to) = match self.range {
             Range::Hash(hash) => {
                 let block = self.view.block(BlockId::from(hash))?;
+                let block = block.or_else(|| self.view.archive().replaced_block(hash));
                 let block = block.ok_or_else(|| RpcError::server("unknown block"))?;
                 if !self.has_room_for(&block) {
                     return self.pause();

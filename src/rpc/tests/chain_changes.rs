@@ -83,8 +83,8 @@ async fn a_reorg_replaces_blocks_on_every_node() {
         json!([servers.account(0)]),
     );
     assert_eq!(nonce.await, "0x1");
-    let lost = same_everywhere(&servers, "eth_getBlockByHash", json!([old["hash"], false]));
-    assert_eq!(lost.await, Value::Null);
+    let replaced = same_everywhere(&servers, "eth_getBlockByHash", json!([old["hash"], false]));
+    assert_eq!(replaced.await["hash"], old["hash"]);
     // alloy sends its options as an object in the parameters' place.
     let options = json!({"depth": 1, "tx_block_pairs": []});
     servers.call(1, "anvil_reorg", options).await;
@@ -533,4 +533,27 @@ async fn block_settings_apply_on_all_nodes() {
             .0,
         -32602
     );
+}
+
+#[tokio::test]
+async fn the_newest_replaced_blocks_are_found_by_hash_until_a_rollback() {
+    let servers = Servers::start().await;
+    let blocks = servers
+        .call(1, "evm_mine_detailed", json!([{"blocks": 129}]))
+        .await;
+    let by_hash = async |index: usize| {
+        servers
+            .call(
+                2,
+                "eth_getBlockByHash",
+                json!([blocks[index]["hash"], true]),
+            )
+            .await
+    };
+    servers.call(1, "anvil_reorg", json!([129])).await;
+    assert!(by_hash(0).await.is_null());
+    assert_eq!(by_hash(1).await, blocks[1]);
+    assert_eq!(by_hash(128).await, blocks[128]);
+    servers.call(1, "anvil_rollback", json!([])).await;
+    assert!(by_hash(1).await.is_null());
 }

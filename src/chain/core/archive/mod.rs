@@ -35,6 +35,7 @@ mod nested;
 pub(crate) mod packed;
 mod remembered;
 mod repeated;
+mod replaced;
 mod rewound;
 mod rows;
 mod snapshot;
@@ -167,6 +168,7 @@ pub struct Archive {
     /// The unflushed bytes with which a branch began; `None`: this archive is no branch.
     inherited_bytes: Option<usize>,
     pending_block: PendingBlock,
+    replaced: Mutex<replaced::ReplacedBlocks>,
     /// The store of a branch, which also has its horizon.
     hold: Option<Arc<hold::Hold>>,
     attic: Arc<attic::Attic>,
@@ -222,6 +224,7 @@ impl Archive {
             checkpoint_bytes: AtomicUsize::new(0),
             inherited_bytes: None,
             pending_block: PendingBlock::default(),
+            replaced: Mutex::default(),
             hold: None,
             attic: Arc::default(),
             sweeper: Mutex::default(),

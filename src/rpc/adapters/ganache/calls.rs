@@ -131,7 +131,11 @@ async fn logs(mut exchange: Exchange<'_>) -> RpcResult {
     pad_field(&mut exchange, "blockHash", HASH_DIGITS);
     if let Some(hash) = exchange.field::<B256>("blockHash")
         && exchange.call.backend.local().fork().is_none()
-        && exchange.call.block(hash).await?.is_none()
+        && exchange
+            .call
+            .block_or_replaced(hash.into())
+            .await?
+            .is_none()
     {
         return Ok(Json::raw("[]"));
     }

@@ -210,6 +210,16 @@ async fn logs_of(call: &Call, hash: B256, is_transaction: bool) -> Result<Vec<Se
     if block.is_null() {
         return Ok(Vec::new());
     }
+    // A block that a reorg has replaced is still found by its hash.
+    let present: Value = ask(
+        call,
+        "eth_getBlockByNumber",
+        json!([block["number"], false]),
+    )
+    .await?;
+    if present["hash"] != block["hash"] {
+        return Ok(Vec::new());
+    }
     ask(call, "eth_getLogs", json!([{"blockHash": hash}])).await
 }
 

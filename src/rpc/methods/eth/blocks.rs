@@ -87,7 +87,7 @@ async fn protocol_version(_: Call) -> RpcResult {
 
 /// Returns a block; `null` if it does not exist.
 async fn show(call: &Call, id: BlockId, show: impl FnOnce(&BlockRecord) -> Json) -> RpcResult {
-    let block = call.block(id).await?;
+    let block = call.block_or_replaced(id).await?;
     Ok(block.map_or_else(Json::null, |block| show(&block)))
 }
 
@@ -97,7 +97,7 @@ async fn show_whole(
     id: BlockId,
     show: impl FnOnce(&BlockRecord) -> RpcResult + Send + 'static,
 ) -> RpcResult {
-    let Some(block) = call.block(id).await? else {
+    let Some(block) = call.block_or_replaced(id).await? else {
         return Ok(Json::null());
     };
     call.run_if(is_large(&block), move || show(&block)).await
@@ -109,7 +109,7 @@ pub(crate) async fn block<B: Argument + Into<BlockId>>(
     full: Option<bool>,
 ) -> RpcResult {
     let id = block.into();
-    let Some(block) = call.block(id).await? else {
+    let Some(block) = call.block_or_replaced(id).await? else {
         return Ok(Json::null());
     };
     let (body, is_long) = match full {

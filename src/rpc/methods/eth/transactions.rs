@@ -406,7 +406,7 @@ pub(super) async fn by_hash(view: View, hash: B256) -> RpcResult {
 
 async fn at<B: Argument + Into<BlockId>>(call: Call, block: B, index: u64) -> RpcResult {
     let (id, index) = (block.into(), usize::try_from(index).unwrap_or(usize::MAX));
-    let block = call.block(id).await?;
+    let block = call.block_or_replaced(id).await?;
     Ok(block.map_or_else(Json::null, |block| mined(&block, index, is_pending(id))))
 }
 
