@@ -16,8 +16,10 @@ use crate::{
     shared::Shared,
     upstream::{ForkTarget, Upstream, UpstreamError, Worth, with_first_facts},
 };
+use alloy::primitives::U64;
 use alloy::primitives::{Address, keccak256};
 use futures::future::{join, join_all};
+use praline_chain::ForkRecord;
 use praline_chain::{
     Chain, ForkBase, ForkPoint, Rejection,
     command::Write,
@@ -171,10 +173,37 @@ impl Fetcher {
         if keys.is_empty() {
             return Ok(Facts::default());
         }
-        match self.query(at, UpstreamQuery::Facts(at, keys)).await? {
-            UpstreamResponse::Facts(facts) => Ok(facts),
-            _ => Err(unexpected_response()),
+        match self.query(at, UpstreamQuery::Facts(at, keys)).await {
+            Ok(UpstreamResponse::Facts(facts)) => Ok(facts),
+            Ok(_) => Err(unexpected_response()),
+            Err(error @ UpstreamError::NoUrl) if !self.reaches_all() => Err(UpstreamError::Failed(
+                format!("a member that may have a URL is down, and apart from it, {error}"),
+            )),
+            Err(error) => Err(error),
         }
+    }
+
+    fn reaches_all(&self) -> bool {
+        self.others().len() + 1 >= self.log.status().membership.members.len()
+    }
+
+    /// Returns the present fork with all its facts, if an offline cluster can serve `target` with
+    /// it.
+    pub(crate) fn offline_fork(&self, target: &ForkTarget) -> Option<ForkRecord> {
+        let record = self
+            .shared
+            .head()
+            .fork_record()
+            .filter(|_| self.reaches_all() && target.url.is_none())?;
+        let point = record.base.point();
+        let is_same = |block: &str| {
+            block.parse() == Ok(point.hash) || block.parse() == Ok(U64::from(point.number))
+        };
+        target
+            .block
+            .as_deref()
+            .is_none_or(is_same)
+            .then_some(record)
     }
 
     /// Forwards a call to the upstream network. It must concern blocks up to the fork, because its response is cached.
@@ -189,6 +218,8 @@ impl Fetcher {
             return Ok(response);
         }
         let (method, params) = query.clone();
+        let count_untrusted = || self.own().map(|own| own.untrusted_answers());
+        let untrusted = count_untrusted();
         match self
             .query(at, UpstreamQuery::Call(at, method, params))
             .await?
@@ -196,7 +227,10 @@ impl Fetcher {
             UpstreamResponse::Call(json) => {
                 // This member would not notice that another one changes its provider.
                 let is_own = self.last_server.of(at) == Some(self.log.id());
-                if is_own && Worth::of_result(&query.0, &json, at) == Worth::Final {
+                if is_own
+                    && count_untrusted() == untrusted
+                    && Worth::of_result(&query.0, &json, at) == Worth::Final
+                {
                     self.responses.insert(source, query, &json);
                 }
                 Ok(json)

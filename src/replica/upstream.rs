@@ -7,7 +7,7 @@ mod worth;
 use alloy::primitives::B256;
 use futures::future::BoxFuture;
 use praline_chain::{
-    ForkBase, ForkChoices, ForkPoint,
+    ForkBase, ForkChoices, ForkPoint, Rejection,
     facts::{FactKey, Facts},
 };
 use serde::{Deserialize, Serialize};
@@ -56,6 +56,12 @@ impl UpstreamError {
             Self::Refused { message, .. } | Self::RefusedWithData { message, .. } => Some(message),
             Self::NoUrl | Self::Failed(_) => None,
         }
+    }
+
+    /// Returns whether this error has caused a rejection, which can hold it only as text.
+    #[doc(hidden)]
+    pub fn has_caused(&self, rejection: &Rejection) -> bool {
+        matches!(rejection, Rejection::Upstream { reason, .. } if reason.starts_with(&self.to_string()))
     }
 
     /// Adds `data` (JSON) to the network's own error.
@@ -136,6 +142,12 @@ pub trait Upstream: Send + Sync + fmt::Debug + 'static {
     #[doc(hidden)]
     fn providers(&self) -> B256 {
         B256::ZERO
+    }
+    /// Counts the answers of fallback providers that may be incomplete. An answer may be kept in
+    /// memory only if this number has not changed while it was awaited.
+    #[doc(hidden)]
+    fn untrusted_answers(&self) -> u64 {
+        0
     }
     /// Returns the instance id of the dev chain at a URL, if it is one.
     #[doc(hidden)]

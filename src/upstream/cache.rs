@@ -124,14 +124,10 @@ impl Cache {
         .await;
     }
 
-    /// Returns the first cached response to some forwarded calls.
-    pub(crate) async fn response(&self, at: B256, requests: Vec<B256>) -> Option<String> {
-        self.on_block(at, move |block, _| {
-            requests
-                .iter()
-                .find_map(|request| block.responses.get(request).cloned())
-        })
-        .await?
+    /// Returns the stored response to a forwarded call.
+    pub(crate) async fn response(&self, at: B256, request: B256) -> Option<String> {
+        self.on_block(at, move |block, _| block.responses.get(&request).cloned())
+            .await?
     }
 
     /// Adds the response to a forwarded call, if there is room.

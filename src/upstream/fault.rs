@@ -43,6 +43,7 @@ pub(crate) const NO_STATE: &[&str] = &[
     "pruned",
     "distance to target block",
     "historical state",
+    "state histories",
     "old block",
     "archive",
 ];
@@ -116,7 +117,8 @@ impl Fault {
 /// Returns whether a server has refused a search because of its size.
 pub(crate) fn asks_for_less(error: &praline_replica::upstream::UpstreamError) -> bool {
     error.refusal().is_some_and(|message| {
-        (says(message, TOO_LARGE) || says(message, LIMIT)) && !says(message, NO_STATE)
+        (says(message, TOO_LARGE) || says(message, LIMIT) || says(message, &["range"]))
+            && !says(message, NO_STATE)
     })
 }
 

@@ -4,7 +4,8 @@
 //! lib     the replica's requests           → start: the block with which a fork begins
 //!                                          → cache: values of earlier runs → state: keys → calls → facts
 //!                                          → flights: keys that other readers are fetching
-//! race    which server's answer counts
+//!                                          → searches: pages of logs from this run
+//! race    which server's answer counts     → outage: whether a failed server is back
 //! rpc     sizes of batches, attempts       → batch, fault: one request → http, websocket, proxy
 //! ```
 //!
@@ -19,10 +20,12 @@ mod cache;
 mod fault;
 mod flights;
 mod http;
+mod outage;
 mod pace;
 mod proxy;
 mod race;
 mod rpc;
+mod searches;
 mod secrets;
 mod sourcify;
 mod start;
@@ -41,9 +44,18 @@ use praline_chain::{
     facts::{FactKey, Facts},
 };
 use praline_replica::upstream::{ForkTarget, Upstream, UpstreamError, Worth};
+use race::Gaps;
 use rpc::{Endpoint, Need, RpcCall};
+use searches::{Search, Searches};
 use sourcify::Sourcify;
-use std::{path::PathBuf, sync::Arc, time::Duration};
+use std::{
+    path::PathBuf,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering::Relaxed},
+    },
+    time::Duration,
+};
 
 pub use http::tls_config;
 pub use url::{BadUrl, UpstreamUrl};
@@ -114,12 +126,15 @@ pub struct Client {
     sourcify: Option<Sourcify>,
     endpoints: RwLock<Endpoints>,
     flights: flights::Flights,
+    searches: Searches,
+    /// The number of results that a fallback has given, and that may lack something.
+    untrusted_answers: AtomicU64,
 }
 
 /// The number of pending forks for which the previous servers are kept. More rarely overlap.
 const PREVIOUS_MAX: usize = 16;
 
-/// The servers of an upstream network, in the order of their use.
+/// The servers of an upstream network, in the user's order.
 #[derive(Clone, Debug, Default)]
 struct Endpoints {
     list: Vec<Arc<Endpoint>>,
@@ -142,8 +157,7 @@ impl Client {
             options,
             cache,
             sourcify,
-            endpoints: RwLock::default(),
-            flights: flights::Flights::default(),
+            ..Self::default()
         };
         let last = urls.len().saturating_sub(1);
         let list = urls.into_iter().enumerate().map(|(index, url)| {
@@ -167,10 +181,20 @@ impl Client {
         if !self.hosts.is_empty() && !self.hosts.contains(&url.to_string()) {
             options.headers.clear();
         }
-        Arc::new(Endpoint::new(url, options))
+        let mut endpoint = Endpoint::new(url, options);
+        endpoint.may_start_late = false;
+        Arc::new(endpoint)
     }
 
+    /// Returns the servers, with those that have failed at the end.
     fn endpoints(&self) -> Result<Vec<Arc<Endpoint>>, UpstreamError> {
+        let mut endpoints = self.ranked()?;
+        endpoints.sort_by_cached_key(|endpoint| endpoint.outage.is_on());
+        Ok(endpoints)
+    }
+
+    /// Returns the servers, with the most trusted one first.
+    fn ranked(&self) -> Result<Vec<Arc<Endpoint>>, UpstreamError> {
         let endpoints = self.endpoints.read();
         if endpoints.list.is_empty() {
             return Err(UpstreamError::NoUrl);
@@ -205,7 +229,7 @@ impl Client {
             return self
                 .try_each(
                     None,
-                    |_| Worth::Final,
+                    |_| Gaps::None,
                     |endpoint| {
                         let target = target.clone();
                         Box::pin(async move { start::find(&endpoint, target).await })
@@ -268,7 +292,7 @@ impl Client {
         let keys = &[&wanted[..], likely].concat();
         let read = self.try_each(
             Some(at),
-            |_| Worth::Final,
+            |_| Gaps::None,
             |endpoint| Box::pin(async move { state::facts(&endpoint, at, keys).await }),
         );
         let (facts, endpoint) = read.await?;
@@ -281,25 +305,34 @@ impl Client {
     async fn forward(&self, at: ForkPoint, call: &RpcCall) -> Result<String, UpstreamError> {
         // This method is only forwarded to find out whether the URL works.
         let is_cached = call.method != "eth_chainId";
-        let key = |endpoint: &Arc<Endpoint>| {
-            keccak256(
-                [
-                    &endpoint.tag(),
-                    call.method.as_bytes(),
-                    call.params.as_bytes(),
-                ]
-                .concat(),
-            )
+        // Any other server may be a pruned one, so only this one's answers are kept or looked up.
+        let trusted = self.ranked()?.swap_remove(0);
+        let key = keccak256(
+            [
+                &trusted.tag(),
+                call.method.as_bytes(),
+                call.params.as_bytes(),
+            ]
+            .concat(),
+        );
+        let search = Search::of(call, &[&trusted.tag(), at.hash.as_slice()].concat());
+        let remember = |response: &str| {
+            if let Some(search) = search {
+                self.searches.insert(search, response);
+            }
         };
-        let keys = self.endpoints()?.iter().map(key).collect();
+        if let Some(logs) = search.and_then(|search| self.searches.get(search)) {
+            return Ok(logs);
+        }
         if let Some(cache) = self.cache().await.filter(|_| is_cached)
-            && let Some(response) = cache.response(at.hash, keys).await
+            && let Some(response) = cache.response(at.hash, key).await
         {
+            remember(&response);
             return Ok(response);
         }
         let asked = self.try_each(
             Some(at),
-            |(_, worth): &(String, Worth)| *worth,
+            |(_, gaps): &(String, Gaps)| *gaps,
             |endpoint| {
                 Box::pin(async move {
                     // The request names blocks by number, so a single server may have another network's.
@@ -314,22 +347,28 @@ impl Client {
                         state::check_again(&endpoint, at, block).await?;
                     }
                     response.map(|json| {
-                        (
-                            json.get().to_owned(),
-                            Worth::of_result(&call.method, json.get(), at),
-                        )
+                        let gaps = match Worth::of_result(&call.method, json.get(), at) {
+                            Worth::Final if json.get().starts_with('[') => Gaps::Possible,
+                            Worth::Final => Gaps::None,
+                            _ => Gaps::Likely,
+                        };
+                        (json.get().to_owned(), gaps)
                     })
                 })
             },
         );
-        let ((response, worth), endpoint) = asked.await?;
+        let ((response, gaps), endpoint) = asked.await?;
+        if !Arc::ptr_eq(&endpoint, &trusted) {
+            self.untrusted_answers
+                .fetch_add((gaps > Gaps::None).into(), Relaxed);
+            return Ok(response);
+        }
+        remember(&response);
         if is_cached
-            && worth == Worth::Final
+            && gaps < Gaps::Likely
             && let Some(cache) = self.cache_for(&endpoint).await
         {
-            cache
-                .add_response(at.hash, key(&endpoint), response.clone())
-                .await;
+            cache.add_response(at.hash, key, response.clone()).await;
         }
         Ok(response)
     }
@@ -373,6 +412,10 @@ impl Upstream for Client {
             .map(|endpoint| endpoint.tag())
             .collect();
         keccak256(tags.concat())
+    }
+
+    fn untrusted_answers(&self) -> u64 {
+        self.untrusted_answers.load(Relaxed)
     }
 
     fn instance_at(&self, url: String) -> BoxFuture<'_, Option<B256>> {

@@ -26,6 +26,7 @@ use super::{
     url::UpstreamUrl,
     websocket::Sockets,
 };
+use crate::outage::Outage;
 use alloy::primitives::{B256, Bytes, bytes};
 use futures::{StreamExt as _, future::BoxFuture, stream::FuturesUnordered};
 use merge::OpenRequests;
@@ -99,6 +100,10 @@ impl RpcCall {
 pub(crate) struct Endpoint {
     pub(crate) url: UpstreamUrl,
     pub(crate) options: Options,
+    pub(crate) outage: Outage,
+    /// Whether a closed port is tried again before the first answer. A configured server may start
+    /// together with this node, but a client that names one waits for the response.
+    pub(crate) may_start_late: bool,
     http: Arc<Http>,
     sockets: Arc<Sockets>,
     secrets: Secrets,
@@ -151,6 +156,8 @@ impl Endpoint {
             http: Arc::new(Http::new(&url, &options.headers)),
             url,
             options,
+            outage: Outage::default(),
+            may_start_late: true,
             sockets: Arc::default(),
             pace: Arc::default(),
             permits: Arc::new(Semaphore::new(REQUESTS_MAX)),

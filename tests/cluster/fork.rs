@@ -15,6 +15,7 @@ mod clients;
 mod dead_urls;
 mod delays;
 mod failures;
+mod logs;
 mod mocks;
 mod proxy;
 mod purity;

@@ -22,6 +22,10 @@ const FORKED: &str = "the chain has forked before the transaction's block, so fo
 const WITHOUT_GENESIS: &str =
     "the chain has forked without all accounts of the genesis file, so fork again";
 
+/// The suffix of the error message if an offline fork has not got its values back.
+const WITHOUT_FACTS: &str =
+    "the chain has forked without its facts, so restart with the facts file";
+
 /// The number of attempts to fetch the facts of a refresh. Clients may change further values meanwhile.
 const REFRESH_ROUNDS_MAX: usize = 16;
 
@@ -120,7 +124,12 @@ impl Router {
             }
         }
         let (only_new, has_url) = (target.only_new, target.url.is_some());
-        let base = self.fetcher.base(target).await?;
+        let (base, facts) = match self.fetcher.base(target.clone()).await {
+            Err(UpstreamError::NoUrl) if let Some(known) = self.fetcher.offline_fork(&target) => {
+                (Arc::new(known.base), known.added)
+            }
+            found => (found?, Vec::new()),
+        };
         // The start of a node prints them with its banner.
         for warning in base.warnings().iter().filter(|_| !only_new) {
             tracing::warn!("{warning}");
@@ -134,6 +143,11 @@ impl Router {
             let mut forked = router.fork_with(&attempts, write).await;
             if forked.is_err() && has_url && router.fetcher.fork_point() != Some(point) {
                 router.fetcher.undo_base(point);
+            }
+            for write in crate::fetcher::writes(facts) {
+                if forked.is_ok() {
+                    forked = router.write_after_fork(write, None, WITHOUT_FACTS).await;
+                }
             }
             if forked.is_ok() {
                 forked = router.load_genesis_file(&mut steps).await;

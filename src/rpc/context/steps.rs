@@ -30,7 +30,8 @@ pub(crate) const WITH_SEVERAL_WRITES: &[&str] = &[
 /// such as a receipt. If another client writes in between, they answer from that later chain.
 #[cfg(test)]
 pub(crate) const ANSWERED_BY_LATER_READ: &[&str] = &[
-"chaos_setFinality", "cluster_push",
+    "chaos_setFinality",
+    "cluster_push",
     "eth_sendRawTransactionSync",
     "eth_sendTransactionSync",
     "evm_mine_detailed",

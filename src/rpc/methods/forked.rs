@@ -16,6 +16,7 @@ mod accounts;
 mod blocks;
 pub(crate) mod logs;
 mod network;
+mod pages;
 mod traces;
 
 use super::table::{Concurrency, Method, Reach};

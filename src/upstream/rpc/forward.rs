@@ -114,7 +114,7 @@ impl Endpoint {
     }
 
     /// Returns whether the server responds to a simple call.
-    async fn works(&self) -> bool {
+    pub(crate) async fn works(&self) -> bool {
         let call = RpcCall::new("eth_blockNumber", &json!([]));
         self.send_one(&call).await.is_ok()
     }

@@ -90,7 +90,8 @@ impl<'a> Tries<'a> {
             .options
             .retries
             .min(if is_gone { GONE_RETRIES } else { u32::MAX });
-        if self.count > retries || endpoint.is_failing.load(Relaxed) {
+        let is_absent = fault.kind == Kind::Down && served == 0 && !endpoint.may_start_late;
+        if self.count > retries || is_absent || endpoint.is_failing.load(Relaxed) {
             endpoint.is_failing.fetch_or(!is_behind, Relaxed);
             return Err(self.last_error(fault));
         }

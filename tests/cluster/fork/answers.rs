@@ -135,7 +135,15 @@ async fn mixed_run(seed: usize) {
             let delay = Duration::from_millis(draw(4));
             proxy.rule(move |_| Delivery::Passed(delay));
         }
-        let is_complete = urls == [archive.url()];
+        let is_complete = urls[0] == archive.url();
+        if is_complete && urls.len() > 1 {
+            // The fallback answers during an outage, and nothing of that may stay.
+            archive.cut();
+            for (_, method, params) in (0..3).flat_map(|index| reads(index, &transaction)) {
+                let _ = node.0.call(method, params).await;
+            }
+            archive.rule(|_| Delivery::Passed(Duration::ZERO));
+        }
         let index = if step % 2 == 0 {
             draw(3)
         } else {
@@ -173,7 +181,7 @@ async fn mixed_run(seed: usize) {
             vec![archive.url()],
             vec![pruned.url()],
             vec![pruned.url(), archive.url()],
-            vec![archive.url()],
+            vec![archive.url(), pruned.url()],
         ];
         match draw(5) {
             0 => {
@@ -244,6 +252,81 @@ async fn a_fallback_does_not_overrule_a_slow_archive_node() {
         );
     }
     assert!(fallback.seen().iter().any(is_slow));
+}
+
+#[tokio::test]
+async fn the_answers_of_a_pruned_fallback_end_with_the_outage() {
+    let dir = tempfile::tempdir().unwrap();
+    let (_network, port, mut origin, transaction) = network(dir.path()).await;
+    let (archive, pruned) = (
+        provider(port, Client::Geth).await,
+        provider(port, Client::Reth).await,
+    );
+    let (_alone, mut node) = fork(dir.path(), &[pruned.url()], &[]).await;
+    Client::Reth.serve(&pruned, || true);
+    // The cache now has a partial list under the fallback's name.
+    let search = reads(2, &transaction).remove(0).2;
+    let partial = node.call("eth_getLogs", search.clone()).await;
+    assert_ne!(partial, origin.call("eth_getLogs", search.clone()).await);
+
+    let (_fork, mut node) = fork(dir.path(), &[archive.url(), pruned.url()], &[]).await;
+    archive.cut();
+    assert_eq!(node.call("eth_getLogs", search).await, partial);
+    let error = node.error("eth_getBalance", json!([account(9)])).await;
+    assert!(
+        error.contains(&archive.host()) && error.contains(&pruned.host()),
+        "{error}"
+    );
+    archive.rule(|_| Delivery::Passed(Duration::ZERO));
+    for (_, method, params) in reads(2, &transaction) {
+        assert_eq!(
+            node.call(method, params.clone()).await,
+            origin.call(method, params).await,
+            "{method}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn an_offline_fork_resets_to_its_block_and_invites_no_retries() {
+    let dir = tempfile::tempdir().unwrap();
+    let (_network, port, ..) = network(dir.path()).await;
+    let (online, mut node) = fork(
+        dir.path(),
+        &[format!("http://127.0.0.1:{port}")],
+        &["--fork-facts=facts.json"],
+    )
+    .await;
+    let balance = node.call("eth_getBalance", json!([account(0)])).await;
+    stop(online).await;
+    let flags = [
+        "--fork-offline",
+        "--fork-facts=facts.json",
+        "--retries=1000000",
+    ];
+    let (_offline, mut node) = fork(dir.path(), &[], &flags).await;
+    for forking in [
+        json!({}),
+        json!({"blockNumber": 5}),
+        json!({"blockNumber": "0x5"}),
+    ] {
+        node.send(json!({"from": FIRST, "to": account(0), "value": 1}))
+            .await;
+        node.call("anvil_reset", json!([{"forking": forking}]))
+            .await;
+        assert_eq!(node.call("eth_blockNumber", json!([])).await, "0x5");
+        assert_eq!(
+            node.call("eth_getBalance", json!([account(0)])).await,
+            balance
+        );
+    }
+    node.error("anvil_reset", json!([{"forking": {"blockNumber": 4}}]))
+        .await;
+    let miss = node.error("eth_getBalance", json!([account(1)])).await;
+    assert!(miss.contains(r#""retryable":false"#), "{miss}");
+    let closed = format!("http://127.0.0.1:{}", crate::harness::free_ports(1));
+    let refusal = node.error("anvil_setRpcUrl", json!([closed])).await;
+    assert!(refusal.contains("(1 try)"), "{refusal}");
 }
 
 #[tokio::test]

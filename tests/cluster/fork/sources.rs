@@ -83,7 +83,7 @@ async fn a_variable_overrides_the_endpoints_of_the_file() {
 }
 
 #[tokio::test]
-async fn a_provider_that_fails_loses_its_first_place() {
+async fn a_provider_that_fails_loses_its_first_place_until_it_is_back() {
     let dir = tempfile::tempdir().unwrap();
     let (_network, port) = start_upstream(dir.path()).await;
     let (first, second) = (
@@ -104,11 +104,18 @@ async fn a_provider_that_fails_loses_its_first_place() {
     assert_eq!(node.slot(CONTRACTS[0], "0x1").await, word(1001));
     first.seen();
     assert_eq!(node.slot(CONTRACTS[0], "0x2").await, word(1002));
-    assert_eq!(first.requests(), 0);
+    let is_read = |request: &super::proxy::Request| request.has("eth_getStorageAt");
+    assert!(!first.seen().iter().any(is_read));
+    first.rule(|_| super::proxy::Delivery::Passed(Duration::ZERO));
+    let mut slots = 100..400;
+    while !first.seen().iter().any(is_read) {
+        node.slot(
+            CONTRACTS[0],
+            &format!("{:#x}", slots.next().expect("the provider stays unused")),
+        )
+        .await;
+        tokio::time::sleep(Duration::from_millis(100)).await;
+    }
     let output = stop(fork).await;
-    assert_eq!(
-        output.matches("is asked first from now on").count(),
-        1,
-        "{output}"
-    );
+    assert_eq!(output.matches("until it is back").count(), 1, "{output}");
 }

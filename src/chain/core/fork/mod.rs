@@ -127,6 +127,19 @@ impl Chain {
         })
     }
 
+    /// Returns whether a transaction on this fork has created the contract at an address that was
+    /// unused upstream. A cheat that sets code leaves the nonce at zero.
+    #[doc(hidden)]
+    pub fn has_created(&self, address: Address) -> bool {
+        let (own, upstream) = (
+            self.state.stored_account(address),
+            self.state.network_account(address),
+        );
+        own.is_some_and(|own| own.nonce > 0 && own.code_hash != KECCAK256_EMPTY)
+            && !self.state.lacks(&FactKey::Account(address))
+            && upstream.is_none_or(|old| old.nonce == 0 && old.code_hash == KECCAK256_EMPTY)
+    }
+
     /// Returns the config's chain spec, without the changes of a fork.
     pub fn configured_spec(&self) -> &Arc<ChainSpec> {
         self.fork

@@ -14,7 +14,6 @@ use crate::{
 };
 use alloy::{primitives::Bytes, rpc::types::TransactionRequest};
 use praline_chain::{
-    Rejection,
     command::{Cheat, Extension, Intent, ReorgTransaction, Write},
     transaction::SignedTransaction,
 };
@@ -189,8 +188,8 @@ async fn reset(call: Call, options: Option<ResetOptions>) -> RpcResult {
     let names_nothing = target.url.is_none() && target.block.is_none();
     let may_stay_plain = names_nothing && call.chain().await?.fork().is_none();
     match call.writer()?.fork(target).await {
-        Err(WriteError::Rejected(Rejection::Upstream { reason, .. }))
-            if may_stay_plain && reason == UpstreamError::NoUrl.to_string() =>
+        Err(WriteError::Rejected(rejection))
+            if may_stay_plain && UpstreamError::NoUrl.has_caused(&rejection) =>
         {
             call.done(Cheat::Reset).await
         }

@@ -1,11 +1,13 @@
 //! Finds logs on both sides of the fork: upstream up to the fork block, and locally after it.
 //!
-//! Providers limit the block range and the number of logs per query. After a rejection the range is halved, and after
-//! successful queries it grows again.
+//! Providers limit the block range and the number of logs per query, so a search takes many pages.
 //!
 //! *Invariant.* Either all logs are found, or the call fails.
 
-use super::network::{fork_of, hex, is_before};
+use super::{
+    network::{fork_of, hex, is_before},
+    pages::PageSize,
+};
 use crate::{
     context::call::Call,
     protocol::{
@@ -16,15 +18,20 @@ use crate::{
     },
 };
 use alloy::eips::{BlockId, BlockNumberOrTag};
+use futures::future::join_all;
 use praline_chain::view::View;
 use praline_replica::upstream::{Portion, UpstreamError};
 use praline_types::Reservation;
 use serde_json::{Value, json};
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 /// After this many requests, the provider's range limit is known well enough to reject a search that would need too
 /// many.
 const TRIAL_REQUESTS: u64 = 64;
+/// The number of pages that travel at once, unless the provider limits the rate of requests.
+const PARALLEL_PAGES: u64 = 8;
+/// The pause between two reports on a long search.
+const PROGRESS_PAUSE: Duration = Duration::from_secs(3);
 
 /// The logs up to the fork block.
 pub(crate) struct Earlier {
@@ -74,7 +81,15 @@ pub(crate) async fn earlier(
     if from > fork.number || from > to || to > head {
         return Ok(None);
     }
-    let (logs, counted) = within(call, &criteria.filter, (from, to.min(fork.number))).await?;
+    let mut filter = LogFilter::clone(&criteria.filter);
+    filter
+        .addresses
+        .retain(|address| !view.chain().has_created(*address));
+    let (logs, counted) = if filter.addresses.is_empty() && !criteria.filter.addresses.is_empty() {
+        (Json::raw("[]"), None)
+    } else {
+        within(call, &filter, (from, to.min(fork.number))).await?
+    };
     let rest = (to > fork.number).then(|| FilterCriteria {
         filter: Arc::clone(&criteria.filter),
         range: FilterRange::Blocks {
@@ -94,54 +109,91 @@ pub(crate) async fn earlier(
 async fn within(
     call: &Call,
     filter: &LogFilter,
-    range: (u64, u64),
+    (first, last): (u64, u64),
 ) -> Result<(Json, Option<Reservation>), RpcError> {
-    let named = call.node.limits.fork_log_requests(call.group());
-    let limit = named.value as u64;
-    let (mut found, mut bytes) = (Json::raw("[]"), 0);
-    let mut counted: Option<Reservation> = None;
-    let (mut from, last) = range;
-    let mut portion = Portion::new((last - from).saturating_add(1));
-    let mut widest = 1;
-    for sent in 0..limit {
-        if sent >= TRIAL_REQUESTS && (last - from) / widest > limit - sent {
-            break;
+    let limit = call.node.limits.fork_log_requests(call.group());
+    let (mut found, mut counted) = (Json::raw("[]"), None);
+    let (mut size, mut parallel) = (PageSize::new(), Portion::new(PARALLEL_PAGES));
+    let (mut from, mut sent, mut widest) = (first, 0, 1);
+    let mut reported_at = call.node.host.uptime();
+    while from <= last {
+        let left = (limit.value as u64).saturating_sub(sent);
+        // Pages without logs can only have met a limit on the range.
+        let knows_limit =
+            sent >= TRIAL_REQUESTS || (size.is_confirmed() && found.as_bytes() == b"[]");
+        if left == 0 || (knows_limit && (last - from) / widest >= left) {
+            return Err(RpcError::server(format!(
+                "the live network searches about {widest} blocks at once, so blocks {first} to \
+                 {last} take more requests than {limit}; pass a later `fromBlock`, such as the \
+                 block in which the contract was deployed"
+            )));
         }
-        let to = from.saturating_add(portion.size() - 1).min(last);
-        let blocks = (to - from).saturating_add(1);
-        let mut filter = filter_json(filter);
-        filter["fromBlock"] = hex(from);
-        filter["toBlock"] = hex(to);
-        match ask(call, &filter).await {
-            Ok(logs) if logs.as_bytes().starts_with(b"[") => {
-                bytes += logs.as_bytes().len();
-                if bytes > call.node.limits.response_bytes {
-                    return Err(too_large(call.node.limits.response_bytes));
+        if call.node.host.uptime() >= reported_at + PROGRESS_PAUSE {
+            reported_at = call.node.host.uptime();
+            tracing::warn!(
+                "searching the logs of the live network: block {from} of {last} after {sent} \
+                 requests; a later `fromBlock` needs fewer"
+            );
+        }
+        let (blocks, count) = (
+            size.next(),
+            if size.is_settled() {
+                parallel.size().min(left)
+            } else {
+                1
+            },
+        );
+        let starts = (0..count).map(|index| from.saturating_add(blocks.saturating_mul(index)));
+        let pages: Vec<_> = starts
+            .take_while(|start| *start <= last)
+            .map(|start| (start, start.saturating_add(blocks - 1).min(last)))
+            .collect();
+        let answers = join_all(pages.iter().map(|page| ask_page(call, filter, *page))).await;
+        let count = pages.len() as u64;
+        sent += count;
+        for ((start, end), answer) in pages.into_iter().zip(answers) {
+            let Some(logs) = answer? else {
+                // Only a page that has travelled alone shows whether its size was the reason.
+                match count {
+                    1 => size.note_refusal(end - start + 1),
+                    _ => parallel.refused(count),
                 }
-                drop(counted.take());
-                counted = Some(count_unfinished(&call.memory().responses, bytes)?);
-                found = joined(found, logs);
-                if to == last {
-                    return Ok((found, counted));
-                }
-                portion.answered(blocks);
-                (from, widest) = (to + 1, widest.max(blocks));
+                break;
+            };
+            found = joined(found, logs);
+            if found.as_bytes().len() > call.node.limits.response_bytes {
+                return Err(too_large(call.node.limits.response_bytes));
             }
-            Ok(_) if from < to => portion.refused(blocks),
-            Ok(_) => {
-                return Err(RpcError::server(format!(
-                    "the live network has no list of the logs of block {from}"
-                )));
-            }
-            Err(error) if error.refusal().is_some() && from < to => portion.refused(blocks),
-            Err(error) => return Err(error.into()),
+            drop(counted.take());
+            counted = Some(count_unfinished(
+                &call.memory().responses,
+                found.as_bytes().len(),
+            )?);
+            size.note_answer(end - start + 1);
+            parallel.answered(1);
+            (from, widest) = (end + 1, widest.max(end - start + 1));
         }
     }
-    Err(RpcError::server(format!(
-        "the live network searches {widest} blocks at once, so blocks {} to {last} take more requests than {named}; ask \
-         for fewer blocks at once",
-        range.0
-    )))
+    Ok((found, counted))
+}
+
+/// Returns the logs of some blocks, or `None` if the provider may answer a smaller request.
+async fn ask_page(
+    call: &Call,
+    filter: &LogFilter,
+    (from, to): (u64, u64),
+) -> Result<Option<Json>, RpcError> {
+    let mut filter = filter_json(filter);
+    filter["fromBlock"] = hex(from);
+    filter["toBlock"] = hex(to);
+    match ask(call, &filter).await {
+        Ok(logs) if logs.as_bytes().starts_with(b"[") => Ok(Some(logs)),
+        Err(error) if error.refusal().is_none() || from == to => Err(error.into()),
+        _ if from < to => Ok(None),
+        _ => Err(RpcError::server(format!(
+            "the live network has no list of the logs of block {from}"
+        ))),
+    }
 }
 
 async fn ask(call: &Call, filter: &Value) -> Result<Json, UpstreamError> {

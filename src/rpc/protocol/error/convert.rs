@@ -45,7 +45,7 @@ impl From<Rejection> for RpcError {
             Rejection::Upstream { keys, .. } => {
                 let shown = keys.iter().take(KEYS_SHOWN_MAX);
                 let data = UpstreamData {
-                    retryable: true,
+                    retryable: !UpstreamError::NoUrl.has_caused(&rejection),
                     keys: shown.map(ToString::to_string).collect(),
                 };
                 Self::with_data(SERVER_ERROR, rejection.to_string(), data)

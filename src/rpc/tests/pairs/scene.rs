@@ -65,8 +65,8 @@ impl Scene {
             Arc::make_mut(&mut spec).local_mut().habits = like.persona().habits;
         }
         let (payer, cluster) = (spec.accounts[0].address, TestCluster::new(&spec, 60_000));
-// The node would take its stopped clock for a wrong one, and follow the other members.
-cluster.disconnect(true);
+        // The node would take its stopped clock for a wrong one, and follow the other members.
+        cluster.disconnect(true);
         let urls = serve(like, Arc::new(cluster.node(1).clone()));
         let call = async |method: &str, params: Value| {
             let mut response =
