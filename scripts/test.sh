@@ -9,7 +9,7 @@
 #
 #   --weekly    adds the steps of the scheduled workflow: the JavaScript tracers, the site, all of coverage's accuracy, three
 #               more topologies for the clients, older Hardhats, the newest clients, the programs for arm64 and Windows under qemu and Wine,
-#               random pauses of nodes, instruction counts beside the last release, long chains for geth to import, and geth's answers
+#               random pauses of nodes, instruction counts beside the last release, long chains for geth to import, geth's answers, and forks of geth
 #   --anvil     adds a run of the clients against anvil, which checks the tests
 #   --list      prints the selected steps instead of running them
 #
@@ -27,13 +27,13 @@ installs='clients-install pip recipes-install npm-install projects-install peers
 builds='tab build old check js-tracer'
 timed='unit kills seeds rust upgrade machines page tabs web3-own arm64 windows pauses instructions'
 shared=('projects-on-one projects-on-three drop-in' clients-on-three clients-on-one clients-on-two-of-three clients-on-anvil npm
-    'go geth-blocks geth-answers' java
+    'go geth-blocks geth-answers geth-forks' java
     clients-on-branch clients-on-three-in-one offline recipes wheel plugin hardhats newest like measured accuracy month alerts)
 # The step `rust` runs all Rust tests, including these selections, so a new test is always in a tier.
 rust_selections='unit kills seeds'
 first_tier="$rust_selections clients-on-three"
 weekly='js-tracer site accuracy hardhats newest clients-on-one clients-on-two-of-three clients-on-three-in-one offline arm64 windows pauses instructions'
-weekly+=' geth-blocks geth-answers'
+weekly+=' geth-blocks geth-answers geth-forks'
 # These run once more after a failure. The client suites on clusters check safety properties throughout, and nextest retries by itself.
 retried='page tabs web3-own projects-on-one drop-in clients-on-one npm recipes wheel plugin hardhats like measured alerts'
 known="$builds $installs $timed ${shared[*]}"
@@ -48,7 +48,7 @@ needs() {
     machines) echo "$program pip proxy" ;;
     page) echo "$program browser proxy projects-install" ;;
     tabs) echo "tab $program browser" ;;
-    clients-on-* | web3-own | offline) echo "$program pip" ;;
+    clients-on-* | web3-own | offline | geth-forks) echo "$program pip" ;;
     recipes) echo "$program pip recipes-install" ;;
     unit | seeds | month) echo build ;;
     alerts) echo build promtool ;;
@@ -151,6 +151,12 @@ perform() {
     go | java) "tests/$1/run.sh" ;;
     geth-blocks) tests/go/run.sh ./blocks -long ;;
     geth-answers) tests/go/run.sh ./answers ;;
+    geth-forks)
+        local -x PRALINE_GETH="$target/gethnode"
+        CGO_ENABLED=0 go build -C tests/go -o "$PRALINE_GETH" ./cmd/gethnode &&
+            node -e "import('./tests/clients/lib/runner.mjs').then(({ runFolder }) => runFolder('tests/clients/geth', 'geth-forks')).then(process.exit)" &&
+            node tests/clients/run.mjs archive-geth && node tests/clients/run.mjs pruned-geth
+        ;;
     arm64) scripts/test_system.sh arm64 ;;
     # With both steps, the two systems also exchange a directory.
     windows) if has "$selected" arm64; then scripts/test_system.sh windows arm64; else scripts/test_system.sh windows; fi ;;

@@ -35,7 +35,7 @@ jobs:
           - name: weekly steps
             run: scripts/test.sh js-tracer site accuracy hardhats newest clients-on-one clients-on-two-of-three clients-on-three-in-one
           - name: geth
-            run: scripts/test.sh geth-blocks geth-answers
+            run: scripts/test.sh geth-blocks geth-answers geth-forks
           - name: random pauses
             run: scripts/test.sh pauses
           - name: instruction counts

@@ -128,6 +128,12 @@ export function start(command, args, options) {
   return program;
 }
 
+/** Starts the program of tests/go/cmd/gethnode, which PRALINE_GETH names. It prints its URL. */
+export function startGeth(args) {
+  if (!process.env.PRALINE_GETH) throw new Error('geth is missing: run scripts/test.sh geth-forks');
+  return start(process.env.PRALINE_GETH, args, { stdio: 'pipe' });
+}
+
 /**
  * Starts a target; answers its addresses and how to stop it. `chainId`: other than 31337. `blockTimeSeconds`: blocks by
  * the clock and not for each transaction.
@@ -156,13 +162,17 @@ export async function serve(target, { chainId, blockTimeSeconds } = {}) {
       port = await freePorts(1);
       programs.push(start(foundry('anvil'), ['--port', `${port}`, ...chain]));
       await programs[0].until(listening);
-    } else if (target === 'fork') {
+    } else if (['fork', 'archive-geth', 'pruned-geth'].includes(target)) {
       // Three nodes on a fork of another chain with the same id and accounts.
       count = 3;
       port = await freePorts(count + 1);
       const own = ['--ephemeral', ...patience];
-      programs.push(start(praline, ['--nodes', '1', '--port', `${port + count}`, ...own, ...chain], { cwd: folder }));
-      await programs[0].until(listening);
+      if (target === 'fork') {
+        programs.push(start(praline, ['--nodes', '1', '--port', `${port + count}`, ...own, ...chain], { cwd: folder }));
+      } else {
+        programs.push(startGeth([`-port=${port + count}`, `-pruned=${target === 'pruned-geth'}`, '-blocks=140']));
+      }
+      await programs[0].until(target === 'fork' ? listening : /http:/g);
       const network = `http://127.0.0.1:${port + count}`;
       programs.push(start(praline, ['--nodes', `${count}`, '--port', `${port}`, '--fork-url', network, ...own, ...chain], { cwd: folder }));
       await programs[1].until(listening, count);
@@ -191,7 +201,7 @@ export async function serve(target, { chainId, blockTimeSeconds } = {}) {
       for (let index = 0; index < count; index += 1) restart(index);
       await Promise.all(programs.map((program) => program.until(listening)));
     } else {
-      throw new Error(`unknown target ${target}: anvil, one, three, three-in-one, fork or branch`);
+      throw new Error(`unknown target ${target}: anvil, one, three, three-in-one, fork, archive-geth, pruned-geth or branch`);
     }
     const addresses = Array.from({ length: count }, (_, step) => `http://127.0.0.1:${port + step}`);
     return { urls: addresses, programs, stop, restart };

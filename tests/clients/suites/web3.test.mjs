@@ -102,7 +102,9 @@ describe('web3: contracts and transactions', () => {
     await readEverywhere((web3) => web3.eth.net.isListening(), true);
     const genesis = await webs[0].eth.getBlock(0);
     await readEverywhere(async (web3) => (await web3.eth.getBlock('earliest')).hash, genesis.hash);
-    assert.equal(await webs[0].eth.getBalance(from, 0), 10000n * 10n ** 18n);
+    const firstBalance = webs[0].eth.getBalance(from, 0);
+    if (process.env.PRALINE_TARGET === 'pruned-geth') await assert.rejects(firstBalance, /historical state/);
+    else assert.equal(await firstBalance, 10000n * 10n ** 18n);
   });
 });
 

@@ -118,10 +118,10 @@ async fn mixed_run(seed: usize) {
     };
     let dir = tempfile::tempdir().unwrap();
     let (_network, port, mut origin, transaction) = network(dir.path()).await;
-    let client = CLIENTS[seed % CLIENTS.len()];
+    let client = CLIENTS[seed / 2];
     let (pruned, archive) = (
         provider(port, client).await,
-        provider(port, CLIENTS[draw(5) as usize]).await,
+        provider(port, CLIENTS[draw(CLIENTS.len() as u64) as usize]).await,
     );
     let (mut urls, mut data) = (vec![pruned.url()], "data".to_owned());
     let (mut running, mut node) = fork(dir.path(), &urls, &["--data-dir", &data]).await;
@@ -219,7 +219,7 @@ async fn mixed_run(seed: usize) {
 
 #[tokio::test]
 async fn archive_nodes_give_right_answers_whatever_came_before() {
-    for seed in 0..10 {
+    for seed in 0..2 * CLIENTS.len() {
         mixed_run(seed).await;
     }
 }

@@ -5,15 +5,19 @@ use serde_json::{Value, json};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Client {
+    /// Drops old states only. tests/clients/geth checks that a real node answers like this.
     Geth,
+    /// Has also dropped old blocks (`--history.chain`), and runs out of time when it traces.
+    GethWithoutHistory,
     Reth,
     Erigon,
     Besu,
     Nethermind,
 }
 
-pub(super) const CLIENTS: [Client; 5] = [
+pub(super) const CLIENTS: [Client; 6] = [
     Client::Geth,
+    Client::GethWithoutHistory,
     Client::Reth,
     Client::Erigon,
     Client::Besu,
@@ -36,7 +40,9 @@ impl Client {
     /// Returns the error for a state that the client has dropped.
     fn no_state(self) -> (i64, &'static str) {
         match self {
-            Self::Geth => (-32000, "historical state 5f3a is not available"),
+            Self::Geth | Self::GethWithoutHistory => {
+                (-32000, "historical state 5f3a is not available")
+            }
             Self::Reth => (-32603, "state at block #2 is pruned"),
             Self::Erigon => (-32000, "old data not available due to pruning"),
             Self::Besu => (-32000, "World state unavailable"),
@@ -47,6 +53,10 @@ impl Client {
     /// Returns what differs from the answer of an archive node.
     fn pruned(self, method: &str, whole: &Value) -> Option<Answer> {
         Some(match (self, method) {
+            (Self::Geth, "eth_getLogs" | "eth_getTransactionReceipt") => return None,
+            (Self::Geth, _) if method.starts_with("debug_") => {
+                Err((-32000, "historical state is not available"))
+            }
             (Self::Besu, "eth_getTransactionCount") => Ok(json!("0x0")),
             (Self::Besu, "eth_getBalance" | "eth_getCode" | "eth_getStorageAt")
             | (_, "eth_getTransactionReceipt") => Ok(Value::Null),
@@ -55,7 +65,9 @@ impl Client {
                 Ok(whole.as_array()?.iter().skip(1).cloned().collect())
             }
             (_, "eth_getLogs") => Err((4444, "pruned history unavailable")),
-            (Self::Geth, "debug_traceBlockByNumber") => Ok(json!([{"error": "execution timeout"}])),
+            (Self::GethWithoutHistory, "debug_traceBlockByNumber") => {
+                Ok(json!([{"error": "execution timeout"}]))
+            }
             _ if STATE.contains(&method) || method.starts_with("debug_") => Err(self.no_state()),
             _ => return None,
         })
