@@ -1,7 +1,9 @@
 // Runs the suites of this folder against a target, with node's test runner and, for `python/`, with unittest. The suite
 // `web3_integration` (web3.py's own tests) runs only if it is named, for it takes chains of its own:
 //
-//   node run.mjs [anvil|one|three|two-of-three|three-in-one|fork|archive-geth|pruned-geth|branch|URL,URL,…] [SUITE…]
+//   node run.mjs
+// [anvil|one|three|two-of-three|three-in-one|fork|archive-geth|pruned-geth|branch|URL,URL,…]
+// [SUITE…]
 //
 // A target by name is started here, on free ports and in a temporary folder, and stopped at the end; `two-of-three` has
 // one of its nodes killed before the tests. Environment:

@@ -9,7 +9,11 @@ use alloy::primitives::{Address, B256, Bytes, U256, hex};
 use revm::{
     Inspector,
     bytecode::opcode::{self, OpCode},
-    context::{ContextTr, result::ExecutionResult},
+    context::{
+        Cfg as _, ContextTr, JournalTr as _, Transaction as _, result::ExecutionResult,
+        transaction::AuthorizationTr as _,
+    },
+    inspector::JournalExt,
     interpreter::{
         CallInputs, CallOutcome, CreateInputs, CreateOutcome, FrameInput, InstructionResult,
         Interpreter, InterpreterAction,
@@ -18,10 +22,13 @@ use revm::{
             InputsTr as _, Jumps as _, LoopControl as _, MemoryTr as _, ReturnData as _,
         },
     },
-    primitives::hardfork::SpecId,
+    primitives::{
+        eip7702::{PER_AUTH_BASE_COST, PER_EMPTY_ACCOUNT_COST},
+        hardfork::SpecId,
+    },
 };
 use std::{
-    collections::{BTreeMap, HashMap},
+    collections::{BTreeMap, BTreeSet, HashMap},
     fmt::{self, Write as _},
 };
 
@@ -99,8 +106,10 @@ struct OpenEntry {
     state_gas: i64,
     stack_length: usize,
     contract: Address,
-    /// The slot of an SLOAD.
-    loaded: Option<B256>,
+    /// The slot of an SLOAD or SSTORE.
+    slot: Option<B256>,
+    /// The value of an SSTORE.
+    written: Option<U256>,
 }
 
 impl StructLogger {
@@ -154,10 +163,9 @@ impl StructLogger {
             state_gas: interpreter.gas.state_gas_spent(),
             stack_length: stack.len(),
             contract: interpreter.input.target_address(),
-            loaded: None,
+            slot: None,
+            written: None,
         };
-        self.refund = interpreter.gas.refunded();
-        let refund = self.refunds.last().copied().unwrap_or_default() + self.refund;
         let depth = self.refunds.len();
         let out = &mut self.out;
         if !out.is_empty() {
@@ -184,9 +192,6 @@ impl StructLogger {
                 interpreter.gas.reservoir()
             );
         }
-        if refund > 0 {
-            let _ = write!(out, r#","refund":{refund}"#);
-        }
         if !self.options.disable_stack {
             write_stack(out, stack, self.options.form);
         }
@@ -210,10 +215,9 @@ impl StructLogger {
             return;
         }
         match (entry.opcode, stack) {
-            (opcode::SLOAD, [.., slot]) => entry.loaded = Some((*slot).into()),
+            (opcode::SLOAD, [.., slot]) => entry.slot = Some((*slot).into()),
             (opcode::SSTORE, [.., value, slot]) => {
-                let slots = self.storage.entry(entry.contract).or_default();
-                slots.insert((*slot).into(), (*value).into());
+                (entry.slot, entry.written) = (Some((*slot).into()), Some(*value));
             }
             _ => {}
         }
@@ -234,6 +238,7 @@ impl StructLogger {
             Some(InterpreterAction::Return(result)) => failure = Some(result.result),
             _ => {}
         }
+        let slot = entry.slot.filter(|_| failure.is_none());
         let failure = failure.and_then(|result| refused(result, entry));
         if failure.is_some() {
             let table = gas_table_spec(interpreter.runtime_flag.spec_id);
@@ -242,16 +247,14 @@ impl StructLogger {
                 cost = fixed;
             }
         }
-        if failure.is_none()
-            && let Some(slot) = entry.loaded
-            && let Some(value) = interpreter.stack.data().last()
+        if let Some(slot) = slot
+            && let Some(value) = entry.written.as_ref().or(interpreter.stack.data().last())
         {
             let slots = self.storage.entry(entry.contract).or_default();
             slots.insert(slot, (*value).into());
         }
         let (form, slots) = (self.options.form, self.storage.get(&entry.contract));
-        let has_storage = form != StructLogForm::Geth
-            || (matches!(entry.opcode, opcode::SLOAD | opcode::SSTORE) && slots.is_some());
+        let has_storage = form != StructLogForm::Geth || slot.is_some();
         if has_storage && !self.options.disable_storage {
             write_storage(&mut self.out, slots.unwrap_or(&BTreeMap::new()), form);
         }
@@ -264,8 +267,13 @@ impl StructLogger {
         {
             let _ = write!(self.out, r#","error":"{words}""#);
         }
-        self.out.push('}');
+        // As in geth, the counter includes the instruction's own refund.
         self.refund = interpreter.gas.refunded();
+        let refund = self.refunds.last().copied().unwrap_or_default() + self.refund;
+        if refund > 0 {
+            let _ = write!(self.out, r#","refund":{refund}"#);
+        }
+        self.out.push('}');
     }
 }
 
@@ -332,7 +340,32 @@ fn write_storage(out: &mut String, slots: &BTreeMap<B256, B256>, form: StructLog
     out.push('}');
 }
 
-impl<C: ContextTr> Inspector<C> for StructLogger {
+/// Returns the refund for the authorizations of existing accounts (EIP-7702), which revm keeps
+/// outside the frames. Before the first frame, each applied authorization has raised a nonce.
+fn authorization_refund<C: ContextTr<Journal: JournalExt>>(context: &C) -> i64 {
+    let spec: SpecId = context.cfg().spec().into();
+    if spec.is_enabled_in(SpecId::AMSTERDAM) {
+        return 0;
+    }
+    let (transaction, state) = (context.tx(), context.journal_ref().evm_state());
+    let authorities: BTreeSet<Address> = transaction
+        .authorization_list()
+        .filter_map(|authorization| authorization.authority())
+        .collect();
+    let refunded = authorities.iter().filter_map(|authority| {
+        let account = state.get(authority)?;
+        // The first rise is the transaction's own, or has created the account.
+        let skips_first = *authority == transaction.caller() || account.is_loaded_as_not_existing();
+        let rises = account
+            .info
+            .nonce
+            .checked_sub(account.original_info().nonce)?;
+        rises.checked_sub(skips_first.into())
+    });
+    (refunded.sum::<u64>() * (PER_EMPTY_ACCOUNT_COST - PER_AUTH_BASE_COST)).cast_signed()
+}
+
+impl<C: ContextTr<Journal: JournalExt>> Inspector<C> for StructLogger {
     fn step(&mut self, interpreter: &mut Interpreter, _: &mut C) {
         if !self.is_full() {
             self.begin(interpreter);
@@ -343,7 +376,10 @@ impl<C: ContextTr> Inspector<C> for StructLogger {
         self.end(interpreter);
     }
 
-    fn call(&mut self, _: &mut C, _: &mut CallInputs) -> Option<CallOutcome> {
+    fn call(&mut self, context: &mut C, _: &mut CallInputs) -> Option<CallOutcome> {
+        if self.refunds.is_empty() {
+            self.refund = authorization_refund(context);
+        }
         self.enter();
         None
     }

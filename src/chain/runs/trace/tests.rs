@@ -181,11 +181,19 @@ fn the_refund_counter_is_the_transactions() {
     assert_eq!(
         after,
         [
+            (&json!("SSTORE"), &json!(2), &json!(4800)),
             (&json!("STOP"), &json!(2), &json!(4800)),
             (&json!("POP"), &json!(1), &json!(4800)),
             (&json!("STOP"), &json!(1), &json!(4800)),
         ]
     );
+}
+
+#[test]
+fn a_failed_write_is_not_shown_as_storage() {
+    let static_call = format!("5f5f5f5f{}61fffffa", push(OTHER));
+    let logs = struct_logs(&[(TARGET, &static_call), (OTHER, "60015f55")]);
+    assert_eq!(log_of(&logs, "SSTORE").get("storage"), None);
 }
 
 #[test]
