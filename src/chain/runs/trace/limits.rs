@@ -337,6 +337,16 @@ where
     })
 }
 
+/// Gives a reverted frame its gas for state back (EIP-8037), which revm does only after the tracers
+/// have seen the frame. Returns the gas as revm expects it.
+fn settle_state_gas(result: &mut InterpreterResult) -> Gas {
+    let unsettled = result.gas;
+    if result.is_revert() {
+        result.gas.rollback_state_gas();
+    }
+    unsettled
+}
+
 /// Returns the result of a frame that does not begin.
 fn stopped() -> InterpreterResult {
     let result = InstructionResult::FatalExternalError;
@@ -397,7 +407,9 @@ where
     fn call_end(&mut self, context: &mut C, inputs: &CallInputs, outcome: &mut CallOutcome) {
         self.report_destruction::<C>(outcome.result.result);
         self.count_buffer(outcome.result.output.len());
+        let unsettled = settle_state_gas(&mut outcome.result);
         self.tracer.call_end(context, inputs, outcome);
+        outcome.result.gas = unsettled;
     }
 
     fn create(&mut self, context: &mut C, inputs: &mut CreateInputs) -> Option<CreateOutcome> {
@@ -415,7 +427,9 @@ where
     fn create_end(&mut self, context: &mut C, inputs: &CreateInputs, outcome: &mut CreateOutcome) {
         self.report_destruction::<C>(outcome.result.result);
         self.count_buffer(outcome.result.output.len());
+        let unsettled = settle_state_gas(&mut outcome.result);
         self.tracer.create_end(context, inputs, outcome);
+        outcome.result.gas = unsettled;
     }
 
     fn selfdestruct(&mut self, contract: Address, target: Address, value: U256) {

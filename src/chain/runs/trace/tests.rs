@@ -197,6 +197,21 @@ fn a_failed_write_is_not_shown_as_storage() {
 }
 
 #[test]
+fn a_reverted_frame_has_used_no_gas_for_state() {
+    let (chain, _) = Chain::genesis(spec(Hardfork::Amsterdam));
+    let chain = with_code(
+        &with_code(&chain, TARGET, &call_other()),
+        OTHER,
+        "60015f555f5ffd",
+    );
+    let options = TracerOptions::Call(CallTracerOptions::default());
+    let top = traced_on(&chain, &options, 1 << 20).unwrap();
+    let used = |frame: &Value| frame["gasUsed"].as_str().unwrap().parse::<U256>().unwrap();
+    assert_eq!(top["calls"][0]["error"], "execution reverted");
+    assert!(used(&top["calls"][0]) < used(&top), "{top}");
+}
+
+#[test]
 fn errors_have_geths_words() {
     let cases = [
         (
