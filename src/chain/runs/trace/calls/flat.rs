@@ -52,7 +52,9 @@ enum Action<'a> {
         to: Option<Address>,
         value: U256,
     },
+    #[serde(rename_all = "camelCase")]
     Create {
+        creation_method: String,
         from: Address,
         gas: U64,
         init: &'a Bytes,
@@ -171,6 +173,7 @@ fn parts(frame: &Frame) -> (&'static str, Action<'_>, Option<ActionResult<'_>>) 
         "CREATE" | "CREATE2" => (
             "create",
             Action::Create {
+                creation_method: frame.kind.to_lowercase(),
                 from: frame.from,
                 gas,
                 init: &frame.input,
