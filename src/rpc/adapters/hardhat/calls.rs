@@ -193,9 +193,14 @@ async fn new_log_filter(mut exchange: Exchange<'_>) -> RpcResult {
     exchange.pass().await
 }
 
-/// Returns `null` for an unknown filter.
+/// Returns `null` for an unknown filter. Reading a filter's logs counts as a poll, because web3j
+/// does both and would get the earlier logs twice.
 async fn poll_filter(exchange: Exchange<'_>) -> RpcResult {
-    match exchange.pass().await {
+    let mut result = exchange.pass().await;
+    if result.is_ok() && exchange.call.method == "eth_getFilterLogs" {
+        result = exchange.pass_to("eth_getFilterChanges").await;
+    }
+    match result {
         Err(error) if error == filters::not_found() => Ok(Json::null()),
         result => result,
     }
