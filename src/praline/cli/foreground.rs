@@ -202,7 +202,7 @@ async fn serve(
     printer: &Printer,
     signals: &mut Signals,
 ) -> Result<(), NodeError> {
-    write_files(&nodes)?;
+    write_files(&nodes, printer)?;
     let chain = nodes.chain();
     let fork = chain.as_ref().and_then(|chain| chain.fork().cloned());
     let continued = chain.filter(|_| nodes.continues);
@@ -247,8 +247,9 @@ async fn serve(
     result.and(dumped).and(reported)
 }
 
-/// Writes the files that scripts read.
-fn write_files(nodes: &Nodes) -> Result<(), NodeError> {
+/// Writes the files that scripts read. They are written in place, because a script may hold one
+/// open or pass a pipe, and each start writes them anew.
+fn write_files(nodes: &Nodes, printer: &Printer) -> Result<(), NodeError> {
     let config = nodes.config();
     let accounts = config.files.config_out.as_ref();
     let keys = config.files.account_keys.as_ref();
@@ -258,6 +259,16 @@ fn write_files(nodes: &Nodes) -> Result<(), NodeError> {
     ];
     for (path, json) in wanted.into_iter().flatten() {
         create_private(path)
+            .or_else(|error| {
+                // Only its owner can make a file private, and a mounted file often has another one.
+                let file = fs::File::options().write(true).truncate(true).open(path);
+                file.map_err(|_| error).inspect(|_| {
+                    printer.warning(&format!(
+                        "`{}` holds private keys, and other users can read it",
+                        path.display()
+                    ));
+                })
+            })
             .and_then(|mut file| file.write_all(json.to_string().as_bytes()))
             .map_err(NodeError::io("write", path))?;
     }

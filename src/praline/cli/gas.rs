@@ -17,10 +17,7 @@ use comparison::{Change, Pair, figures, pairs, percent};
 use praline_solidity::{Gap, GasRow};
 use serde::Deserialize;
 use serde_json::json;
-use std::{
-    fs,
-    path::{Path, PathBuf},
-};
+use std::path::{Path, PathBuf};
 
 /// Why the command failed.
 #[derive(Debug, thiserror::Error)]
@@ -55,7 +52,7 @@ fn read(path: &Path) -> Result<Vec<GasRow>, GasError> {
         path: path.to_owned(),
         reason,
     };
-    let text = fs::read(path).and_then(text::decode);
+    let text = text::read(path);
     let text = text.map_err(|error| failed(error.to_string()))?;
     serde_json::from_str(&text).map_err(|error| failed(error.to_string()))
 }

@@ -4,7 +4,7 @@
 
 use super::{CliError, backup, flags::VerifyFlags, start};
 use crate::{
-    config::{ClusterConfig, GenesisTime, Settings, parse_public_key},
+    config::{ClusterConfig, GenesisTime, Settings, parse_public_key, text},
     node::offline::{
         replay::{ReplayStart, StoppedNode},
         verify::{self, Verified},
@@ -17,7 +17,7 @@ use serde::Deserialize;
 use serde_json::json;
 use std::{
     fs::File,
-    io::{self, Read as _},
+    io,
     path::{Path, PathBuf},
 };
 
@@ -178,9 +178,8 @@ fn certificate(flags: &VerifyFlags, printer: &Printer) -> Result<(), CliError> {
 }
 
 fn read_certificate(path: &Path) -> Result<Certificate, VerifyError> {
-    let mut text = String::new();
-    File::open(path)
-        .and_then(|file| file.take(CERTIFICATE_BYTES_MAX).read_to_string(&mut text))
+    let text = File::open(path)
+        .and_then(|file| text::read_from(file, CERTIFICATE_BYTES_MAX))
         .map_err(|source| VerifyError::Read {
             path: path.to_owned(),
             source,

@@ -11,7 +11,7 @@ use praline_chain::{ForkChoices, spec::Hardfork};
 use praline_replica::upstream::ForkTarget;
 use praline_upstream::{BadUrl, CacheUse, Options, UpstreamUrl};
 use serde::Deserialize;
-use std::{env, fs, path::PathBuf, str::FromStr, time::Duration};
+use std::{env, path::PathBuf, str::FromStr, time::Duration};
 
 /// The section of the file.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -98,7 +98,7 @@ impl FromStr for UrlInFile {
     type Err = String;
 
     fn from_str(path: &str) -> Result<Self, String> {
-        let text = fs::read_to_string(path);
+        let text = super::text::read(path.as_ref());
         let text = text.map_err(|error| format!("cannot read `{path}`: {error}"))?;
         let line = text.lines().next().unwrap_or_default();
         let url = line.parse();

@@ -13,7 +13,7 @@ use ed25519_dalek::{SigningKey, VerifyingKey};
 use praline_types::PublicKey;
 use std::{
     fs::File,
-    io::{self, Read as _, Write as _},
+    io::{self, Write as _},
     path::{Path, PathBuf},
 };
 
@@ -107,10 +107,7 @@ pub(super) fn check_pair(secret: &SigningKey, public: PublicKey) -> Result<(), P
 pub fn read_key_file(path: &Path) -> Result<SigningKey, Problem> {
     let file = File::open(path).map_err(Problem::KeyFileRead)?;
     check_mode(&file)?;
-    let mut text = String::new();
-    file.take(KEY_FILE_BYTES_MAX)
-        .read_to_string(&mut text)
-        .map_err(Problem::KeyFileRead)?;
+    let text = super::text::read_from(file, KEY_FILE_BYTES_MAX).map_err(Problem::KeyFileRead)?;
     parse_secret_key(&text)
 }
 

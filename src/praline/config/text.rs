@@ -1,11 +1,22 @@
 //! Decodes text files as editors and shells save them. Notepad may begin a file with a byte order mark, and `>` of
 //! Windows PowerShell writes UTF-16.
 
-use std::{fs, io, path::Path};
+use std::{
+    fs,
+    io::{self, Read},
+    path::Path,
+};
 
 /// Reads a file in UTF-8 or UTF-16.
-pub(super) fn read(path: &Path) -> io::Result<String> {
+pub(crate) fn read(path: &Path) -> io::Result<String> {
     decode(fs::read(path)?)
+}
+
+/// Reads at most `bytes_max` bytes of UTF-8 or UTF-16.
+pub(crate) fn read_from(source: impl Read, bytes_max: u64) -> io::Result<String> {
+    let mut bytes = Vec::new();
+    source.take(bytes_max).read_to_end(&mut bytes)?;
+    decode(bytes)
 }
 
 /// Decodes UTF-8 or UTF-16, and drops a byte order mark. Without one, UTF-16 is detected by the zero byte of the first

@@ -8,7 +8,7 @@ mod facts_file;
 
 pub(super) use facts_file::FactsFile;
 
-use super::{NodeError, dir::new_file::NewFile, dump::last::keep, retry::until_available};
+use super::{NodeError, dir::new_file::NewFile, retry::until_available};
 use crate::{
     config::{ClusterConfig, ForkConfig},
     telemetry::{Notice, Printer},
@@ -347,7 +347,7 @@ pub(super) fn put_record(
     }
     let target = new.target.clone();
     let kept = new.finish(|new| {
-        let kept = is_needed.then(|| keep(&new.target)).transpose()?;
+        let kept = is_needed.then(|| new.keep_old()).transpose()?;
         new.put()?;
         Ok(kept)
     })?;

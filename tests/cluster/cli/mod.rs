@@ -2,6 +2,7 @@
 
 mod command_line;
 mod earlier_programs;
+mod files;
 mod first_hour;
 mod flags;
 mod node_bindings;

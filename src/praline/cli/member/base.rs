@@ -28,7 +28,7 @@ impl Base {
             .map(Path::to_owned);
         let text = match &file {
             None => BUILTIN_CONFIG.to_owned(),
-            Some(path) => std::fs::read_to_string(path).map_err(|source| MemberError::Read {
+            Some(path) => crate::config::text::read(path).map_err(|source| MemberError::Read {
                 path: path.clone(),
                 source,
             })?,

@@ -1,7 +1,9 @@
 //! Replaces a user's file, such as a dump, in two steps: the caller decides about the old file in between.
 //!
-//! *Invariants.* The new file is written beside the old one, and synced, and then renamed atomically. Only a file that
-//! is a mount point is overwritten instead. A complete new file is kept if it cannot replace the old one.
+//! *Invariants.* The new file is written beside the old one, synced, and then renamed atomically.
+//! Where that is impossible, because the old file is a mount point or its directory is not
+//! writable, the old file is overwritten from a complete copy. That copy is kept if this fails. A
+//! symbolic link stays, and the file that it names is replaced.
 
 use super::atomic::{Access, TempFile};
 use crate::config::sync_name;
@@ -21,6 +23,9 @@ static NAMES: LazyLock<RandomState> = LazyLock::new(RandomState::new);
 /// The extension of a file that is being written.
 const UNFINISHED: &str = "unfinished";
 
+/// The most symbolic links that are followed in a row, as in Linux.
+const LINKS_MAX: usize = 40;
+
 /// A complete file that has not replaced the old one yet. It is removed on drop.
 #[derive(Debug)]
 pub(crate) struct NewFile {
@@ -36,11 +41,10 @@ impl NewFile {
         target: &Path,
         write: impl FnOnce(&mut BufWriter<File>) -> Result<(), DumpError>,
     ) -> Result<Self, DumpError> {
-        let path = temporary_path(target);
-        remove_leftovers(target);
+        let (path, access) = staging_path(&linked_file(target))?;
         let unfinished = path.with_added_extension(UNFINISHED);
         let temp = loop {
-            let temp = TempFile::create(unfinished.clone(), Access::Default)?;
+            let temp = TempFile::create(unfinished.clone(), access)?;
             // The lock ends with the process. Where the file system has none, no leftover is removed.
             let _ = temp.file().lock();
             // Until it was locked, another process may have taken it for a leftover.
@@ -58,9 +62,27 @@ impl NewFile {
         Ok(Self { path, target })
     }
 
+    /// Keeps the old file under a second name, before it is replaced. Returns that name.
+    pub(crate) fn keep_old(&self) -> io::Result<PathBuf> {
+        let file = linked_file(&self.target);
+        if self.path.parent() == file.parent() {
+            return keep(&file);
+        }
+        // The old file will be overwritten, so a link to it would keep nothing.
+        let kept = self.path.with_added_extension("kept");
+        let copied = TempFile::create(self.path.with_added_extension(UNFINISHED), Access::Private)?;
+        io::copy(&mut File::open(file)?, &mut copied.file())?;
+        copied.persist(&kept).map(|()| kept)
+    }
+
     /// Moves the file to its final path.
     pub(crate) fn put(&self) -> io::Result<()> {
-        self.put_after(fs::rename(&self.path, &self.target))
+        let file = linked_file(&self.target);
+        if self.path.parent() == file.parent() {
+            self.put_after(fs::rename(&self.path, file))
+        } else {
+            copy(&self.path, &file)
+        }
     }
 
     /// Handles the result of the rename, and syncs the directory.
@@ -71,7 +93,7 @@ impl NewFile {
             // Never overwrite otherwise: the old file may be a hard link to a kept copy.
             _ => Err(error),
         })?;
-        sync_name(&self.target)
+        sync_name(&linked_file(&self.target))
     }
 
     /// Runs `steps`, which move the file. If they fail, the file is kept, and the error names it.
@@ -99,12 +121,47 @@ pub(crate) fn check_target(target: &Path) -> io::Result<()> {
     if target.as_os_str().as_encoded_bytes().ends_with(b"/") {
         return Err(io::ErrorKind::NotADirectory.into());
     }
-    remove_leftovers(target);
-    let temporary = temporary_path(target);
-    File::create(&temporary)?;
-    fs::remove_file(&temporary)?;
-    let linked = fs::hard_link(target, &temporary);
-    check_after(target, linked.and_then(|()| fs::remove_file(&temporary)))
+    let file = linked_file(target);
+    let probe = staging_path(&file)?.0.with_added_extension("link");
+    let linked = fs::hard_link(&file, &probe);
+    check_after(&file, linked.and_then(|()| fs::remove_file(&probe)))
+}
+
+/// Returns the file that a path names after following symbolic links. It need not exist yet.
+fn linked_file(path: &Path) -> PathBuf {
+    let mut file = path.to_owned();
+    // A link to a device, such as `/dev/null`, must not lead to the device's replacement.
+    if fs::metadata(path).is_ok_and(|found| !found.is_file()) {
+        return file;
+    }
+    for _ in 0..LINKS_MAX {
+        let Ok(next) = fs::read_link(&file) else {
+            break;
+        };
+        file.set_file_name(next);
+    }
+    file
+}
+
+/// Returns where the new content of a file is prepared. That is beside the file, or in the
+/// temporary directory if only the file itself is writable.
+fn staging_path(file: &Path) -> io::Result<(PathBuf, Access)> {
+    use io::ErrorKind::{PermissionDenied, ReadOnlyFilesystem};
+    let try_at = |dir: &Path, access| {
+        let path = dir.join(temporary_path(file).file_name().unwrap_or_default());
+        remove_leftovers(&dir.join(file.file_name().unwrap_or_default()));
+        TempFile::create(path.with_added_extension(UNFINISHED), access).map(|_| (path, access))
+    };
+    try_at(file.parent().unwrap_or(file), Access::Default).or_else(|error| {
+        let is_locked_out = matches!(error.kind(), PermissionDenied | ReadOnlyFilesystem);
+        if !is_locked_out || !file.is_file() || File::options().write(true).open(file).is_err() {
+            return Err(error);
+        }
+        try_at(&std::env::temp_dir(), Access::Private).map_err(|error| {
+            let advice = "its directory or the temporary directory (TMPDIR) must be writable";
+            io::Error::new(error.kind(), format!("{error}; {advice}"))
+        })
+    })
 }
 
 /// Handles the result of hard-linking the old file, which detects a mount point.
@@ -146,8 +203,30 @@ fn remove_leftovers(target: &Path) {
     }
 }
 
+/// Keeps a file under a second name, before it is replaced. Returns that name.
+pub(crate) fn keep(path: &Path) -> io::Result<PathBuf> {
+    let mut number = 1_u32;
+    loop {
+        let mut name = path.file_name().unwrap_or_default().to_owned();
+        name.push(format!(".kept-{number}"));
+        let kept = path.with_file_name(name);
+        match fs::hard_link(path, &kept) {
+            Err(_) if kept.exists() => number += 1,
+            linked => {
+                if linked.is_err() {
+                    // Some file systems have no links, and a file that is a mount point cannot be
+                    // linked.
+                    copy(path, &kept)?;
+                }
+                sync_name(&kept)?;
+                return Ok(kept);
+            }
+        }
+    }
+}
+
 /// Writes the content of a file to another one, and makes it durable.
-pub(crate) fn copy(from: &Path, to: &Path) -> io::Result<()> {
+fn copy(from: &Path, to: &Path) -> io::Result<()> {
     let mut from = File::open(from)?;
     let mut to = File::create(to)?;
     io::copy(&mut from, &mut to)?;

@@ -3,13 +3,7 @@
 //! Members in processes of their own may share a file. Each one records its dumps in its directory, and reads the
 //! records in the sibling directories. So a member that is behind does not overwrite the newer dump of another one.
 
-use crate::{
-    config::sync_name,
-    node::dir::{
-        data_dir::write_durably,
-        new_file::{NewFile, copy},
-    },
-};
+use crate::node::dir::{data_dir::write_durably, new_file::NewFile};
 use praline_types::LogIndex;
 use serde::{Deserialize, Serialize};
 use std::{
@@ -154,31 +148,11 @@ fn recorded(dir: &Path) -> Vec<Stamp> {
     files.unwrap_or_default()
 }
 
-/// Keeps a file under a second name, before it is replaced. Returns that name.
-pub(crate) fn keep(path: &Path) -> io::Result<PathBuf> {
-    let mut number = 1_u32;
-    loop {
-        let mut name = path.file_name().unwrap_or_default().to_owned();
-        name.push(format!(".kept-{number}"));
-        let kept = path.with_file_name(name);
-        match fs::hard_link(path, &kept) {
-            Err(_) if kept.exists() => number += 1,
-            linked => {
-                if linked.is_err() {
-                    // Some file systems have no links, and a file that is a mount point cannot be linked.
-                    copy(path, &kept)?;
-                }
-                sync_name(&kept)?;
-                return Ok(kept);
-            }
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
     use super::*;
+    use crate::node::dir::new_file::keep;
 
     fn write(path: &Path, text: &str) -> Stamp {
         fs::write(path, text).unwrap();

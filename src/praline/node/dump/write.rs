@@ -4,7 +4,7 @@
 
 use super::{
     DumpFileError, DumpFiles, file_at,
-    last::{ExistingFile, LastDumps, keep},
+    last::{ExistingFile, LastDumps},
 };
 use crate::{
     node::{
@@ -165,7 +165,7 @@ impl DumpFiles {
         }
         let finished = block_in_place(|| {
             written.new.finish(|new| {
-                let kept = is_foreign.then(|| keep(&path)).transpose()?;
+                let kept = is_foreign.then(|| new.keep_old()).transpose()?;
                 written.last.put(new, log_index)?;
                 Ok(kept)
             })

@@ -4,6 +4,7 @@
 //! of a new chain are used.
 
 use crate::config::ForkConfig;
+use crate::config::text::read_from;
 use alloy::{
     consensus::Header,
     primitives::{Address, B256, Bytes, KECCAK256_EMPTY, U256, keccak256},
@@ -110,19 +111,14 @@ fn text(path: &Path) -> io::Result<Vec<u8>> {
     let mut magic = Vec::new();
     file.by_ref().take(4).read_to_end(&mut magic)?;
     let is_compressed = magic == ZSTD_MAGIC;
-    let mut whole = io::Cursor::new(magic).chain(file);
-    let mut text = Vec::new();
-    if is_compressed {
-        let decoder = ruzstd::decoding::StreamingDecoder::new(&mut whole);
-        let mut decoder = decoder.map_err(io::Error::other)?;
-        decoder
-            .by_ref()
-            .take(FILE_BYTES_MAX)
-            .read_to_end(&mut text)?;
+    let whole = io::Cursor::new(magic).chain(file);
+    let text = if is_compressed {
+        let decoder = ruzstd::decoding::StreamingDecoder::new(whole);
+        read_from(decoder.map_err(io::Error::other)?, FILE_BYTES_MAX)
     } else {
-        whole.take(FILE_BYTES_MAX).read_to_end(&mut text)?;
-    }
-    Ok(text)
+        read_from(whole, FILE_BYTES_MAX)
+    };
+    text.map(String::into_bytes)
 }
 
 impl CachedAccount {
