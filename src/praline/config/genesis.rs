@@ -16,6 +16,21 @@ use praline_rpc::Like;
 /// The chain id that anvil gives a file without one.
 pub(super) const ANVIL_CHAIN_ID: u64 = 1;
 
+/// The words of the warnings that also concern a fork, which takes only the file's accounts.
+const ACCOUNTS_IGNORED: &str = "so its accounts are ignored";
+
+/// Keys that a reading may skip, and the flag that has their effect.
+const FLAGS_FOR_KEYS: [(&str, &str); 8] = [
+    ("gasLimit", "--gas-limit"),
+    ("config.zeroBaseFee", "--base-fee 0"),
+    ("config.contractSizeLimit", "--code-size-limit"),
+    ("config.maxCodeSize", "--code-size-limit"),
+    ("config.maxCodeSizeConfig", "--code-size-limit"),
+    ("config.clique", "--block-time"),
+    ("config.ibft2", "--block-time"),
+    ("config.qbft", "--block-time"),
+];
+
 /// The origin of a chain's first state.
 pub(super) enum Origin {
     /// The config alone.
@@ -88,11 +103,14 @@ fn interpret(
         Some(Err(error)) => return Err(error.to_string()),
         None => as_anvil(&json)?,
     };
-    if json.has_bare_accounts() {
+    if !is_geths && json.names_hardfork() {
         source.warnings.push(format!(
-            "`{name}` has no `alloc`, so its accounts are ignored; to load them, wrap the file's content in `{{\"alloc\": …}}`"
+            "the hardforks of `{name}` are ignored, as by anvil; use `--hardfork` or `--genesis`"
         ));
     }
+    source
+        .warnings
+        .extend(unread_warning(&json, &origin, &name));
     if json.names_op_stack() && !has_family {
         source.warnings.push(format!(
             "`{name}` is a genesis file of the OP Stack, but the chain has Ethereum's rules; `--optimism` gives a new \
@@ -105,6 +123,32 @@ fn interpret(
         source,
         earlier,
     })
+}
+
+/// Returns one warning about everything in the file that the chain does not get.
+fn unread_warning(json: &GenesisJson, origin: &Origin, name: &str) -> Option<String> {
+    if json.has_bare_accounts() {
+        return Some(format!(
+            "`{name}` has no `alloc`, {ACCOUNTS_IGNORED}; to load them, wrap the file's content in `{{\"alloc\": …}}`"
+        ));
+    }
+    let keys = json.unread_keys(matches!(origin, Origin::Geth(_)));
+    if keys.contains("accounts") {
+        return Some(format!(
+            "`{name}` has `accounts` instead of `alloc`, {ACCOUNTS_IGNORED}; if it is a dump, pass it to `--load-state`"
+        ));
+    }
+    let described = keys.iter().map(|key| {
+        match FLAGS_FOR_KEYS
+            .iter()
+            .find(|(known, _)| known.eq_ignore_ascii_case(key))
+        {
+            Some((_, flag)) => format!("`{key}` (use `{flag}`)"),
+            None => format!("`{key}`"),
+        }
+    });
+    let list = described.collect::<Vec<_>>().join(", ");
+    (!keys.is_empty()).then(|| format!("these keys of `{name}` are ignored: {list}"))
 }
 
 fn as_anvil(json: &GenesisJson) -> Result<Origin, String> {
@@ -120,10 +164,14 @@ pub(super) fn warnings(config: &ClusterConfig, local: &LocalOptions) -> Vec<Stri
     let spec = &config.chain;
     // A fork takes only the file's accounts, and funds the dev accounts itself.
     let is_fork = !config.fork.urls.is_empty() || config.files.fork_facts.is_some();
-    let Some(source) = local.genesis_source.as_ref().filter(|_| !is_fork) else {
+    let Some(source) = local.genesis_source.as_ref() else {
         return Vec::new();
     };
     let mut warnings = source.warnings.clone();
+    if is_fork {
+        warnings.retain(|warning| warning.contains(ACCOUNTS_IGNORED));
+        return warnings;
+    }
     let has_ether = |account: &DevAccount| {
         let listed = spec.genesis.alloc.get(&account.address);
         listed.is_some_and(|listed| !listed.balance.is_zero())

@@ -174,7 +174,7 @@ impl<'a> Object<'a> {
     }
 
     /// Returns the objects in this one, with their keys.
-    fn members(&self) -> impl Iterator<Item = Read<(&'a String, Self)>> {
+    pub(super) fn members(&self) -> impl Iterator<Item = Read<(&'a String, Self)>> {
         self.names().map(|name| {
             let member = self.object(name)?;
             Ok((name, member.ok_or_else(|| self.error(name, "is null"))?))

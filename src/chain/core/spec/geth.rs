@@ -54,7 +54,7 @@ const DEFAULT_GAS_LIMIT: u64 = 4_712_388;
 const INITIAL_BASE_FEE: u64 = 1_000_000_000;
 
 /// The keys of `config` that activate a fork. Spurious Dragon has two, of which the later one counts.
-const ACTIVATIONS: [(Hardfork, &str); 23] = [
+pub(super) const ACTIVATIONS: [(Hardfork, &str); 23] = [
     (Hardfork::Homestead, "homesteadBlock"),
     (Hardfork::Tangerine, "eip150Block"),
     (Hardfork::SpuriousDragon, "eip155Block"),
@@ -80,7 +80,7 @@ const ACTIVATIONS: [(Hardfork, &str); 23] = [
     (Hardfork::Amsterdam, "amsterdamTime"),
 ];
 /// The key of `config` that activates Paris.
-const MERGE: &str = "terminalTotalDifficulty";
+pub(super) const MERGE: &str = "terminalTotalDifficulty";
 
 impl GenesisFile {
     /// Parses the text of a file.

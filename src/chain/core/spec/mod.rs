@@ -13,6 +13,7 @@ mod local;
 mod options;
 #[cfg(test)]
 mod tests;
+mod unread_keys;
 
 pub use forks::{BlobSchedule, ForkOrderError, ForkRules, ForkSchedule};
 pub use gas::{CALL_GAS_MIN, GasCaps};

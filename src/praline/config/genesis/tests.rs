@@ -30,11 +30,21 @@ fn the_flag_the_imitated_node_and_the_file_decide_the_meaning() {
     let family = ("chain.network", "optimism");
     for (file, keys, fork, warning) in [
         (&op, vec![auto], Hardfork::LATEST, Some("`--optimism`")),
-        (&op, vec![auto, family], Hardfork::LATEST, None),
+        (
+            &op,
+            vec![auto, family],
+            Hardfork::LATEST,
+            Some("ignored: `config.optimism`"),
+        ),
         (&plain, vec![auto], Hardfork::LATEST, None),
         (&plain, vec![like], Hardfork::Frontier, Some("no ether")),
         (&berlin, vec![auto], Hardfork::Berlin, Some("no ether")),
-        (&berlin, vec![auto, like], Hardfork::LATEST, None),
+        (
+            &berlin,
+            vec![auto, like],
+            Hardfork::LATEST,
+            Some("`--hardfork`"),
+        ),
         (&clique, vec![auto], Hardfork::LATEST, Some("clique")),
         (&json!({}), vec![auto], Hardfork::LATEST, Some("is 1")),
     ] {
@@ -48,6 +58,29 @@ fn the_flag_the_imitated_node_and_the_file_decide_the_meaning() {
     }
     let error = config(&clique, &[]).unwrap_err().to_string();
     assert!(error.contains("`--init` takes its accounts"), "{error}");
+}
+
+#[test]
+fn what_the_chain_does_not_get_is_named_in_one_warning() {
+    let rules =
+        json!({"chainId": 5, "LondonBlock": 0, "ethash": {}, "zeroBaseFee": true, "moonTime": 0});
+    let alloc = json!({FIRST: {"balance": "1", "privateKey": "ac09"}});
+    let besu = json!({"config": rules, "alloc": alloc, "gasLimit": "0x800000", "gasUsed": "0x0"});
+    let said = config(&besu, &[]).unwrap().warnings();
+    let list =
+        ": `alloc.*.privateKey`, `config.moonTime`, `config.zeroBaseFee` (use `--base-fee 0`)";
+    assert!(
+        matches!(&said[..], [one] if one.ends_with(list)),
+        "{said:?}"
+    );
+
+    let dump = json!({"block": {"number": "0x1"}, "accounts": alloc});
+    let keys = [("chain.genesis_as", "auto"), ("chain.chain_id", "31337")];
+    let said = config(&dump, &keys).unwrap().warnings();
+    assert!(
+        matches!(&said[..], [one] if one.contains("`--load-state`")),
+        "{said:?}"
+    );
 }
 
 /// The values are those of anvil 1.7.1.
