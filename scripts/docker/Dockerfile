@@ -54,7 +54,8 @@ WORKDIR /data
 # Clients connect from outside the container.
 ENV PRALINE_HOST=0.0.0.0
 EXPOSE 8545 8546 8547 8080 3000
-# The check succeeds if the first node responds and there is a leader.
+# The node records its ports here for the check. /dev/shm is writable even with `--read-only`.
+ENV PRALINE_HEALTH_FILE=/dev/shm/praline.json
 HEALTHCHECK --interval=5s --timeout=3s --start-period=10s --retries=3 \
-    CMD ["praline", "status", "--url", "http://127.0.0.1:8545"]
+    CMD ["praline", "health"]
 ENTRYPOINT ["praline"]

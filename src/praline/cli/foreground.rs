@@ -203,6 +203,12 @@ async fn serve(
     signals: &mut Signals,
 ) -> Result<(), NodeError> {
     write_files(&nodes, printer)?;
+    let urls: Vec<_> = nodes
+        .rows
+        .iter()
+        .map(|row| format!("http://{}", row.rpc))
+        .collect();
+    let _announced = super::health::announce(urls.clone(), printer);
     let chain = nodes.chain();
     let fork = chain.as_ref().and_then(|chain| chain.fork().cloned());
     let continued = chain.filter(|_| nodes.continues);
@@ -215,8 +221,7 @@ async fn serve(
     }
     .print_with(&nodes.config().local, &nodes.configured_chains(), printer);
     nodes.watch();
-    let urls = nodes.rows.iter().map(|row| format!("http://{}", row.rpc));
-    let hold = |path| Instance::hold(path, urls.collect()).map_err(NodeError::io("write", path));
+    let hold = |path| Instance::hold(path, urls).map_err(NodeError::io("write", path));
     let _held = instance.map(hold).transpose()?;
     signals.end_start();
     let result = loop {

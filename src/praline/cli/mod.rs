@@ -26,6 +26,7 @@ mod flags;
 pub(crate) mod foreground;
 mod ganache;
 mod gas;
+mod health;
 mod instances;
 mod keys;
 mod like;
@@ -78,6 +79,8 @@ enum CliError {
     #[error(transparent)]
     Status(#[from] status::StatusError),
     #[error(transparent)]
+    Health(#[from] health::HealthError),
+    #[error(transparent)]
     Request(#[from] client::RequestError),
     #[error(transparent)]
     Snapshot(#[from] snapshot::SnapshotError),
@@ -118,22 +121,24 @@ enum CliError {
 }
 
 impl CliError {
+    /// Returns the flag whose value is wrong.
+    fn flag(&self) -> Option<&'static str> {
+        match self {
+            Self::Flag { flag, .. } => Some(flag),
+            Self::Config(error) | Self::Node(NodeError::Config(error)) => match error {
+                ConfigError::Invalid {
+                    place: Place::Flag(flag),
+                    ..
+                } => Some(flag),
+                _ => None,
+            },
+            _ => None,
+        }
+    }
+
     /// Returns the exit code: 2 for a wrong flag, as clap does.
     fn code(&self) -> u8 {
-        let config = match self {
-            Self::Flag { .. } => return 2,
-            Self::Config(error) | Self::Node(NodeError::Config(error)) => error,
-            _ => return 1,
-        };
-        let place = match config {
-            ConfigError::Invalid { place, .. } => Some(place),
-            _ => None,
-        };
-        if matches!(place, Some(Place::Flag(_))) {
-            2
-        } else {
-            1
-        }
+        if self.flag().is_some() { 2 } else { 1 }
     }
 }
 
@@ -175,8 +180,15 @@ pub fn main() -> ExitCode {
     };
     let result = task.and_then(|task| run(task, &printer));
     if let Err(error) = &result {
+        let mut message = error.to_string();
+        let variable = error
+            .flag()
+            .and_then(|flag| flags::variable_behind(flag, &matches));
+        if let Some(variable) = variable.filter(|variable| !message.contains(variable)) {
+            message = format!("{message} (the value comes from the variable {variable})");
+        }
         // An error may name a URL.
-        printer.error(&praline_chain::secrets::hide(&error.to_string()));
+        printer.error(&praline_chain::secrets::hide(&message));
     }
     printer.flush(FLUSH_LIMIT);
     result.map_or_else(|error| error.code().into(), |()| ExitCode::SUCCESS)
@@ -255,6 +267,7 @@ fn run(task: Task, printer: &Printer) -> Result<(), CliError> {
         Command::Browser(browser) => browser::run(&browser, printer),
         Command::Keys(keys) => keys::run(&keys, printer),
         Command::Status(status) => status::run(&status, printer),
+        Command::Health => health::run(printer),
         Command::Member(member) => member::run(member, printer),
         Command::Snapshot(action) => snapshot::run(&action, printer),
         Command::Publish(flags) => publish::run(&flags, printer),

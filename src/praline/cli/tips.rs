@@ -27,6 +27,7 @@ pub(super) fn improve(mut error: Error, words: &[OsString]) -> Error {
         ErrorKind::UnknownArgument => error
             .get(ContextKind::InvalidArg)
             .and_then(|flag| for_flag(command, &flag.to_string())),
+        ErrorKind::InvalidValue | ErrorKind::ValueValidation => for_value(command, &error),
         _ => None,
     };
     if let Some(tip) = tip {
@@ -36,6 +37,19 @@ pub(super) fn improve(mut error: Error, words: &[OsString]) -> Error {
         error.insert(ContextKind::Suggested, tips);
     }
     error
+}
+
+/// Names the variable that holds a refused value.
+fn for_value(command: &Command, error: &Error) -> Option<String> {
+    let flag = error.get(ContextKind::InvalidArg)?.to_string();
+    let name = flag.trim_start_matches('-').split(' ').next();
+    let variable = command
+        .get_arguments()
+        .find(|arg| arg.get_long() == name)?
+        .get_env()?;
+    let value = error.get(ContextKind::InvalidValue)?.to_string();
+    (std::env::var(variable) == Ok(value))
+        .then(|| format!("the value comes from the variable {}", variable.display()))
 }
 
 fn for_command(parent: &Command, word: &str) -> String {

@@ -5,6 +5,7 @@ mod earlier_programs;
 mod files;
 mod first_hour;
 mod flags;
+mod image;
 mod node_bindings;
 mod operator;
 mod terminal;

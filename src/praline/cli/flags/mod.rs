@@ -20,7 +20,10 @@ use clap::{
     ArgMatches, Args, Parser, Subcommand,
     builder::{BoolishValueParser, Styles},
 };
-use std::{ffi::OsString, path::PathBuf};
+use std::{
+    ffi::{OsStr, OsString},
+    path::PathBuf,
+};
 
 #[cfg(test)]
 pub(super) use settings::{keys, variable_and_keys, variables};
@@ -135,6 +138,8 @@ pub(super) enum Command {
     Keys(KeysFlags),
     /// Show the state of a cluster's nodes
     Status(StatusFlags),
+    /// Check that the node of this container is ready, on whichever port it listens
+    Health,
     /// Import blocks from a file into a running chain
     Import(TransferFlags),
     /// Export the blocks of a running chain to a file, as geth's `export` does
@@ -264,6 +269,7 @@ pub(super) fn command() -> clap::Command {
         let command = command.mut_args(|arg| match arg.get_long() {
             // The spelling of cast and forge.
             Some("url") => arg.hide_env(true).visible_alias("rpc-url"),
+            _ if arg.get_env().is_some_and(is_service_link) => arg.env(None::<&'static str>),
             _ => arg.hide_env(true),
         });
         if command.has_subcommands() {
@@ -305,11 +311,29 @@ pub(super) fn command_for(words: &[OsString]) -> clap::Command {
     })
 }
 
+/// Returns whether Kubernetes has set a variable, as it sets `PRALINE_PORT=tcp://10.0.0.1:8545` in
+/// every pod beside a service that is called `praline`.
+fn is_service_link(variable: &OsStr) -> bool {
+    variable.as_encoded_bytes().ends_with(b"_PORT")
+        && std::env::var(variable).is_ok_and(|value| value.starts_with("tcp://"))
+}
+
+fn innermost_command(matches: &ArgMatches) -> (&str, &ArgMatches) {
+    let mut command = ("praline", matches);
+    while let Some(inner) = command.1.subcommand() {
+        command = inner;
+    }
+    command
+}
+
 /// Returns the config keys that flags and variables set.
 pub(super) fn settings(matches: &ArgMatches) -> Result<Settings, super::CliError> {
-    let (mut name, mut matches) = ("praline", matches);
-    while let Some((command, inner)) = matches.subcommand() {
-        (name, matches) = (command, inner);
-    }
+    let (name, matches) = innermost_command(matches);
     settings::settings(name, matches)
+}
+
+/// Returns the variable that has given a flag its value, unless the flag was typed.
+pub(super) fn variable_behind(flag: &str, matches: &ArgMatches) -> Option<String> {
+    let (name, matches) = innermost_command(matches);
+    settings::variable_behind(name, flag, matches)
 }

@@ -301,15 +301,18 @@ impl Flag {
         format!("PRALINE_{}", self.name().to_uppercase().replace('-', "_"))
     }
 
+    /// Returns the name and the value of the variable that sets this flag.
+    fn set_variable(&self) -> Option<(String, String)> {
+        // anvil's only variable; Dockerfiles and compose files set it.
+        let anvils = (self.name() == "host").then(|| "ANVIL_IP_ADDR".to_owned());
+        let names = std::iter::once(self.variable_name()).chain(anvils);
+        let mut names = names.filter(|name| !super::is_service_link(name.as_ref()));
+        names.find_map(|name| env::var(&name).ok().map(|text| (name, text)))
+    }
+
     /// Returns the value of the flag's variable. That of a switch is `true` or `false`.
     fn variable(&self) -> Result<Option<String>, CliError> {
-        // anvil's only variable; Dockerfiles and compose files set it.
-        let anvils = || {
-            env::var("ANVIL_IP_ADDR")
-                .ok()
-                .filter(|_| self.name() == "host")
-        };
-        let Some(text) = env::var(self.variable_name()).ok().or_else(anvils) else {
+        let Some((_, text)) = self.set_variable() else {
             return Ok(None);
         };
         if self.takes_value() || self.name() == "verbosity" {
@@ -394,6 +397,12 @@ pub(in crate::cli) fn settings(command: &str, matches: &ArgMatches) -> Result<Se
         }
     }
     Ok(settings)
+}
+
+pub(super) fn variable_behind(command: &str, shown: &str, matches: &ArgMatches) -> Option<String> {
+    let flag =
+        flags_of(command).find(|flag| flag.shown == shown && flag.typed(matches).is_none())?;
+    flag.set_variable().map(|(name, _)| name)
 }
 
 /// Returns the config key that a flag of the main command sets.
