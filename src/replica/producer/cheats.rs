@@ -14,6 +14,7 @@ impl Producer {
             cheat,
             Cheat::SetTime { .. }
                 | Cheat::IncreaseTime { .. }
+                | Cheat::Revert { .. }
                 | Cheat::SetBlockGasLimit { .. }
                 | Cheat::SetNextBlockTimestamp { .. }
         ) {

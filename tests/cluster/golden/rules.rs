@@ -92,3 +92,36 @@ async fn imitated_calls_work_while_members_are_upgraded() {
         }
     }
 }
+
+fn snapshot_data() -> PathBuf {
+    data().with_file_name("snapshot-ids-0.7.0.tar.gz")
+}
+
+#[tokio::test]
+#[ignore = "makes golden data"]
+async fn make_snapshot_ids() {
+    let dir = tempfile::tempdir().unwrap();
+    let (program, node) = alone_with(&[], dir.path(), &["--like=ganache"]).await;
+    node.ask("evm_snapshot", json!([])).await;
+    node.ask("evm_revert", json!([1])).await;
+    for method in ["evm_mine", "evm_snapshot", "evm_mine"] {
+        node.ask(method, json!([])).await;
+    }
+    program.signal("TERM");
+    program.ended().await;
+    pack_dir(dir.path(), &snapshot_data());
+}
+
+#[tokio::test]
+async fn a_reused_snapshot_id_in_a_store_and_in_a_log_of_0_7_0_is_read() {
+    for has_store in [true, false] {
+        let dir = unpack(&snapshot_data());
+        if !has_store {
+            std::fs::remove_file(dir.path().join("data/node1/chain.redb")).unwrap();
+        }
+        let (_program, node) = alone_with(&[], dir.path(), &["--like=ganache"]).await;
+        assert_eq!(node.ask("evm_snapshot", json!([])).await, "0x2");
+        assert_eq!(node.ask("evm_revert", json!([1])).await, true);
+        assert_eq!(node.head().await["number"], "0x1");
+    }
+}

@@ -41,6 +41,8 @@ const signsBytes = ({ rpc, accounts: [from] }) => rpc('eth_signTransaction', { f
 const OF_GANACHE = {
   ...SHARED,
   'the clock goes back': goesBack,
+  'the ids of snapshots': ({ rpc }) =>
+    inOrder([0, 0, 0, 2, 0, 2, 2, 3, 0, 0, 1, 0], (id) => (id ? rpc('evm_revert', id) : rpc('evm_snapshot'))),
   'a block with a time in the past': async ({ mined }) => [(await mined(NOON_IN_2018)).timestamp, dayOf(await mined())],
   'cheats of time with a fixed step': [
     { chain: { time: NOON_IN_2018 * 1000 }, miner: { timestampIncrement: 5 } },

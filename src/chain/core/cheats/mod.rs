@@ -9,6 +9,7 @@ mod reorg;
 pub(crate) mod rewind;
 pub mod settings;
 pub(crate) mod snapshot;
+pub(crate) mod snapshot_ids;
 pub(crate) mod time;
 
 use crate::{
@@ -174,7 +175,8 @@ impl Chain {
             next_block: NextBlock::of(&self.settings),
             version: self.version,
         };
-        Outcome::Snapshot(self.snapshots.take(snapshot))
+        let key = self.snapshots.take(snapshot);
+        Outcome::Snapshot(self.appendix.snapshot_ids.id_of(key))
     }
 
     fn revert(
@@ -183,7 +185,8 @@ impl Chain {
         history: &dyn History,
         changes: &mut StateChanges,
     ) -> Result<Outcome, ApplyError> {
-        let Some(mut snapshot) = self.snapshots.revert(id) else {
+        let Some(mut snapshot) = self.snapshots.revert(self.appendix.snapshot_ids.key_of(id))
+        else {
             return Ok(Outcome::Flag(false));
         };
         let state = if let Some(state) = snapshot.state {
@@ -199,6 +202,9 @@ impl Chain {
         });
         changes.add_later_facts(&self.state, snapshot.version);
         self.restore_block_gas_limit(id);
+        if self.appendix.habits.reuses_snapshot_ids {
+            self.reuse_snapshot_id(id);
+        }
         self.head = snapshot.head;
         self.hashes = snapshot.hashes;
         self.state = state.informed_by(&self.state);

@@ -172,7 +172,7 @@ impl Chain {
         let Cheat::Revert { id } = cheat else {
             return false;
         };
-        let snapshot = self.snapshots.live.get(id);
+        let snapshot = self.snapshot(*id);
         snapshot.is_some_and(|snapshot| snapshot.state.is_none())
     }
 
@@ -182,7 +182,7 @@ impl Chain {
         let Cheat::Revert { id } = cheat else {
             return Ok(());
         };
-        let Some(snapshot) = self.snapshots.live.get(id) else {
+        let Some(snapshot) = self.snapshot(*id) else {
             return Ok(());
         };
         let number = snapshot.head.header.number;

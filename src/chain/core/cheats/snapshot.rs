@@ -24,7 +24,7 @@ const RECENT_MAX: u64 = 16;
 /// The advice in each refusal of a snapshot.
 pub const DROP_SNAPSHOTS: &str = "drop old ones with `evm_dropSnapshot(ID, {\"before\": true})` or `praline snapshot drop ID --before`";
 
-/// The snapshots to which a revert is possible, by id.
+/// The snapshots to which a revert is possible, by [key](super::snapshot_ids).
 #[derive(Clone, Debug)]
 pub(crate) struct Snapshots {
     pub(crate) live: imbl::OrdMap<u64, Snapshot>,
@@ -157,16 +157,24 @@ fn pool_size(pool: &Pool) -> usize {
 }
 
 impl crate::Chain {
+    /// Returns the snapshot that clients know by this id.
+    pub(super) fn snapshot(&self, id: u64) -> Option<&Snapshot> {
+        self.snapshots
+            .live
+            .get(&self.appendix.snapshot_ids.key_of(id))
+    }
+
     /// Returns whether a revert to a snapshot has little to remove, as after a usual test.
     pub(crate) fn is_recent_snapshot(&self, id: u64) -> bool {
-        self.snapshots.live.get(&id).is_some_and(|snapshot| {
+        let key = self.appendix.snapshot_ids.key_of(id);
+        self.snapshots.live.get(&key).is_some_and(|snapshot| {
             let blocks = self
                 .head
                 .header
                 .number
                 .abs_diff(snapshot.head.header.number);
             snapshot.state.is_some()
-                && blocks.max(self.snapshots.next_id.abs_diff(id)) <= RECENT_MAX
+                && blocks.max(self.snapshots.next_id.abs_diff(key)) <= RECENT_MAX
         })
     }
 
@@ -185,6 +193,7 @@ impl crate::Chain {
     pub(crate) fn drop_snapshots(&mut self, first: u64, last: u64) {
         // Snapshots of an older version are then written once more, and never again.
         self.appendix.separate_snapshots = true;
+        let [first, last] = [first, last].map(|id| self.appendix.snapshot_ids.key_of(id));
         let ids = self.snapshots.live.range(first..).map(|(id, _)| *id);
         for id in ids.take_while(|id| *id <= last).collect::<Vec<_>>() {
             self.snapshots.remove(id);
@@ -199,7 +208,8 @@ impl crate::Chain {
     /// Returns the snapshots to which a revert is possible: id, and number and hash of the newest block.
     pub fn live_snapshots(&self) -> impl Iterator<Item = (u64, u64, B256)> + '_ {
         let live = self.snapshots.live.iter();
-        live.map(|(id, snapshot)| (*id, snapshot.head.header.number, snapshot.head.hash))
+        let ids = &self.appendix.snapshot_ids;
+        live.map(|(key, Snapshot { head, .. })| (ids.id_of(*key), head.header.number, head.hash))
     }
 }
 

@@ -218,6 +218,7 @@ fn of_habits(habits: LoggedHabits) -> Requirement {
         has_hardhats_randomness,
         reverts_gas_limit,
         keeps_first_base_fee,
+        reuses_snapshot_ids,
     } = habits;
     let protocols = [
         (time_goes_back, 6),
@@ -226,6 +227,7 @@ fn of_habits(habits: LoggedHabits) -> Requirement {
         (has_hardhats_randomness, 6),
         (reverts_gas_limit, 6),
         (keeps_first_base_fee, 6),
+        (reuses_snapshot_ids, 7),
     ];
     let needed = protocols
         .into_iter()

@@ -13,7 +13,7 @@ use super::{
     policy::{Adopted, Policy},
     startup::Housekeeping,
 };
-use crate::{BlockRules, spec::habits::LoggedHabits};
+use crate::{BlockRules, cheats::snapshot_ids::SnapshotIds, spec::habits::LoggedHabits};
 use identity::{Instance, RandomAccounts};
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -68,6 +68,9 @@ pub struct Appendix {
     /// The block gas limits that a cheat has replaced, each after the id of the newest snapshot that was taken with it.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) replaced_gas_limits: Vec<(u64, u64)>,
+    /// The ids of the snapshots, where they differ from their keys.
+    #[serde(skip_serializing_if = "SnapshotIds::is_empty")]
+    pub(crate) snapshot_ids: SnapshotIds,
 }
 
 impl crate::Chain {

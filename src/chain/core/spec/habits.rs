@@ -52,6 +52,9 @@ pub struct LoggedHabits {
     pub reverts_gas_limit: bool,
     /// Whether the block after the genesis block has the same base fee, which EIP-1559 would lower.
     pub keeps_first_base_fee: bool,
+    /// Whether the next snapshot after a revert gets the id of the reverted one.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub reuses_snapshot_ids: bool,
 }
 
 /// How calls and estimates treat the base fee.
@@ -77,6 +80,7 @@ impl Habits {
             has_hardhats_randomness: false,
             reverts_gas_limit: false,
             keeps_first_base_fee: false,
+            reuses_snapshot_ids: false,
         },
         names_past_times: false,
         increase_adds_to_step: false,

@@ -33,6 +33,7 @@ pub(super) static PERSONA: Persona = Persona {
         habits.logged.time_goes_back = true;
         habits.logged.keeps_difficulty = true;
         habits.logged.pays_no_reward = true;
+        habits.logged.reuses_snapshot_ids = true;
         habits.names_past_times = true;
         habits.increase_adds_to_step = true;
         habits.mines_singly = true;
