@@ -1,5 +1,6 @@
 // Delays each notification until the writes that may have caused it are answered, as ganache does. Programs rely on that when
-// they await a transaction first and its event afterwards.
+// they await a transaction first and its event afterwards. Reads in turn wait for the earlier
+// notifications, so that a program which has seen a receipt has also seen its events.
 
 'use strict';
 
@@ -15,14 +16,16 @@ class EventOrder {
   #lastEvent = Promise.resolve();
 
   /**
+   * Returns the response as the caller gets it.
    * @param {string} method
    * @param {Promise<unknown>} response
    */
-  noteRequest(method, response) {
-    if (!WRITES.test(method)) return;
+  inOrder(method, response) {
+    if (!WRITES.test(method)) return response.finally(() => this.#lastEvent);
     const forget = () => this.#writes.delete(response);
     this.#writes.add(response);
     response.then(forget, forget);
+    return response;
   }
 
   /** @param {() => void} emit */

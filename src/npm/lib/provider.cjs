@@ -181,8 +181,7 @@ class Provider extends Emitter {
     }
     const params = args.params ?? [];
     const result = this._vmEvents.around(args.method, params, () => this._perform(args.method, params));
-    this._order?.noteRequest(args.method, result);
-    return result;
+    return this._order?.inOrder(args.method, result) ?? result;
   }
 
   async _perform(method, params) {

@@ -43,6 +43,16 @@ const OF_GANACHE = {
   'the clock goes back': goesBack,
   'the ids of snapshots': ({ rpc }) =>
     inOrder([0, 0, 0, 2, 0, 2, 2, 3, 0, 0, 1, 0], (id) => (id ? rpc('evm_revert', id) : rpc('evm_snapshot'))),
+  'events come before their receipts': async ({ rpc, send, provider }) => {
+    let events = 0;
+    provider.on('message', () => events++);
+    await rpc('eth_subscribe', 'logs', {});
+    const rounds = await inOrder(Array(60).keys(), async () => {
+      await rpc('eth_getTransactionReceipt', await send({ to: undefined, data: '0x600080a0' }));
+      return events;
+    });
+    return rounds.filter((count, round) => count <= round);
+  },
   'a block with a time in the past': async ({ mined }) => [(await mined(NOON_IN_2018)).timestamp, dayOf(await mined())],
   'cheats of time with a fixed step': [
     { chain: { time: NOON_IN_2018 * 1000 }, miner: { timestampIncrement: 5 } },
