@@ -9,6 +9,7 @@
 const { randomBytes } = require('node:crypto');
 const { resolve } = require('node:path');
 const { fileURLToPath } = require('node:url');
+const { isLikeGanache } = require('./defaults.cjs');
 const GANACHE_OPTIONS = require('./ganache-options.json');
 
 const DETERMINISTIC_MNEMONIC = 'myth like bonus scare over problem client lizard pioneer submit female collect';
@@ -169,7 +170,7 @@ for (const row of [...GANACHE_OPTIONS, ...OWN_OPTIONS]) {
   for (const flatName of row.flat ?? []) LEGACY[flatName] = row.name;
 }
 
-/** Returns the options as `group.name` → value, with current names. Unknown options are errors. */
+/** Returns the options as `group.name` → value, with current names. Unknown ones keep theirs. */
 function flatten(options) {
   const flat = new Map();
   const put = (option, value) => {
@@ -188,8 +189,8 @@ function flatten(options) {
       for (const [key, inner] of Object.entries(value)) put(`${name}.${key}`, inner);
     } else if (Object.hasOwn(LEGACY, name)) {
       put(LEGACY[name], value);
-    } else if (value !== undefined) {
-      throw new OptionError(name, `is not known. There are the groups ${Object.keys(TABLE).join(', ')}, as in ganache`);
+    } else {
+      put(name, value);
     }
   }
   return flat;
@@ -264,7 +265,14 @@ function readOptions(options, { defaults = () => ({}), isCluster = false } = {})
   for (const [option, value] of flat) {
     const [group, name] = option.split('.');
     const entry = Object.hasOwn(TABLE, group) && Object.hasOwn(TABLE[group], name) ? TABLE[group][name] : undefined;
-    if (!entry) throw new OptionError(option, `is not known. \`${group}\` has ${Object.keys(TABLE[group] ?? {}).join(', ')}`);
+    if (!entry) {
+      const known = name ? `\`${group}\` has ${Object.keys(TABLE[group] ?? {}).join(', ')}` : `There are the groups ${Object.keys(TABLE).join(', ')}, as in ganache`;
+      // ganache skips unknown options, so real projects have some. Another flavor would be another chain.
+      if (!isLikeGanache(given) || option === 'flavor') throw new OptionError(option, `is not known. ${known}`);
+      warnOnce(option, `it is not known. ${known}`);
+      flat.delete(option);
+      continue;
+    }
     if (entry.refused) throw new OptionError(option, entry.refused);
     if (entry.ignored && String(value) !== entry.unless) warnOnce(option, entry.ignored);
     local[name] = value;

@@ -53,6 +53,9 @@ const OF_GANACHE = {
     });
     return rounds.filter((count, round) => count <= round);
   },
+  'stray options': [{ Chain: {}, server: { http: true }, default_ether_balance: 5 }, ({ rpc, accounts }) => rpc('eth_getBalance', accounts[0])],
+  'a tip above the fee cap': async ({ rpc, send }) =>
+    (await rpc('eth_getTransactionReceipt', await send({ maxFeePerGas: '0x77359400', maxPriorityFeePerGas: '0x9502f900' }))).effectiveGasPrice,
   'a block with a time in the past': async ({ mined }) => [(await mined(NOON_IN_2018)).timestamp, dayOf(await mined())],
   'cheats of time with a fixed step': [
     { chain: { time: NOON_IN_2018 * 1000 }, miner: { timestampIncrement: 5 } },

@@ -96,6 +96,12 @@ async fn send(mut exchange: Exchange<'_>) -> RpcResult {
     {
         exchange.set_field("type", &Json::null());
     }
+    // web3.js 1 adds its default tip to any fee cap. The lower tip costs the same.
+    if let Some(cap) = exchange.field::<u128>("maxFeePerGas")
+        && exchange.field("maxPriorityFeePerGas") > Some(cap)
+    {
+        exchange.set_field("maxPriorityFeePerGas", &Json::quantity(cap));
+    }
     exchange.pass().await
 }
 
