@@ -536,7 +536,7 @@ export interface Server extends EventEmitter {
   /** Makes a copy of the chain. */
   branch(options?: BranchOptions): Promise<Branch>;
   address(): { address: string; family: string; port: number } | undefined;
-  close(): Promise<void>;
+  close(callback?: (error: Error | null) => void): Promise<void>;
   on(event: 'open' | 'close', listener: () => void): this;
   once(event: 'open' | 'close', listener: () => void): this;
   once(event: 'open' | 'close'): Promise<void>;

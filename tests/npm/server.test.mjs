@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { api, freePort, isListening, project, quiet, rpc, silence } from './project.mjs';
@@ -239,4 +240,14 @@ test('a chain in `database.dbPath` goes on with another `miner.blockTime`', asyn
     assert.equal(await ask('anvil_getAutomine'), false);
     assert.equal(await ask('anvil_getIntervalMining'), 3600);
   });
+});
+
+test('`close` calls back, and `--like ganache` closes sockets as ganache does', async () => {
+  const WebSocket = createRequire(join(project, 'package.json'))('ws');
+  const made = server({ ...quiet, flags: ['--like', 'ganache'] });
+  await made.listen(0);
+  const socket = new WebSocket(`ws://127.0.0.1:${made.address().port}`);
+  await once(socket, 'open');
+  const [[code, reason], error] = await Promise.all([once(socket, 'close'), new Promise((done) => made.close(done))]);
+  assert.deepEqual([code, `${reason}`, error], [1000, 'Server closed by client', null]);
 });

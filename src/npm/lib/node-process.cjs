@@ -98,6 +98,7 @@ class NodeProcess {
         const lines = (rest + text).split('\n');
         rest = lines.pop();
         for (const line of lines) {
+          if (line.startsWith('RPC Listening on ')) continue;
           if (address !== undefined) onLine(line);
           else if ((address = /^Listening on (\S+)/.exec(line)?.[1]) !== undefined) resolve(address + path);
         }

@@ -90,8 +90,10 @@ class Server extends Emitter {
     return this.provider.branch(options);
   }
 
-  close() {
+  /** @param {(error: Error | null) => void} [callback] as in ganache 6 */
+  close(callback) {
     this.#closing ??= this.#close();
+    if (typeof callback === 'function') this.#closing.then(() => callback(null), callback);
     return this.#closing;
   }
 

@@ -123,6 +123,12 @@ impl Banner<'_> {
                 "event": "listening", "node": node.name, "address": node.rpc.to_string(),
             }));
         }
+        let like = self.config.server.like;
+        if let Some(node) = self.nodes.first()
+            && like.is_some_and(|like| like.persona().starts_like_ganache)
+        {
+            printer.text(format!("RPC Listening on {}", node.rpc));
+        }
     }
 
     /// Prints the URL of a named chain at the first node.

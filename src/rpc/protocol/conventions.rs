@@ -35,6 +35,10 @@ pub(crate) struct Conventions {
     pub(crate) grants_call_gas: bool,
     /// Whether addresses, hashes and data may lack their `0x`.
     pub(crate) accepts_bare_hex: bool,
+    /// The reason with which a stopping node closes its sockets normally. web3.js 1 reconnects
+    /// after any other code.
+    #[cfg_attr(not(feature = "server"), allow(dead_code))]
+    pub(crate) normal_close: Option<&'static str>,
     /// Whether a failed estimate runs once more, to find the instruction at which it fails.
     pub(crate) locates_failures: bool,
 }
@@ -57,6 +61,7 @@ impl Conventions {
         ranks_tips_by_gas_limit: false,
         grants_call_gas: false,
         accepts_bare_hex: false,
+        normal_close: None,
         locates_failures: false,
     };
 }

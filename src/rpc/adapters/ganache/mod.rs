@@ -50,6 +50,7 @@ pub(super) static PERSONA: Persona = Persona {
         estimates_unfunded: true,
         shortens_log_ranges: true,
         grants_call_gas: true,
+        normal_close: Some("Server closed by client"),
         ..Conventions::OWN
     },
     rules: &[

@@ -50,6 +50,8 @@ struct Socket {
     stream: WebSocketStream<Counted<TokioIo<Upgraded>>>,
     /// Whether the client has sent anything since the last ping.
     is_alive: bool,
+    /// The reason of a normal closure, if the node stops with one.
+    normal_close: Option<&'static str>,
 }
 
 fn has_token(headers: &HeaderMap, name: header::HeaderName, token: &str) -> bool {
@@ -129,6 +131,7 @@ async fn serve(
     let socket = Socket {
         stream: WebSocketStream::from_raw_socket(io, Role::Server, Some(config)).await,
         is_alive: true,
+        normal_close: endpoint.node().conventions.normal_close,
     };
     let mut stop = shared.stop.clone();
     let ended = async {
@@ -220,7 +223,10 @@ impl Transport for Socket {
             | End::Skipped
             | End::Pruned => CloseCode::Again,
         };
-        let reason = end.to_string().into();
+        let (code, reason) = match (end, self.normal_close) {
+            (End::Stopping, Some(reason)) => (CloseCode::Normal, reason.into()),
+            _ => (code, end.to_string().into()),
+        };
         let _ = self.stream.close(Some(CloseFrame { code, reason })).await;
         let mut io = self.stream.into_inner().into_inner();
         let _ = io.shutdown().await;
