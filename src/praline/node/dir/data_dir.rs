@@ -212,6 +212,7 @@ impl NodeDir {
     /// Creates the directory if necessary, and locks it.
     pub fn open(root: &Path, name: &str) -> Result<Self, NodeError> {
         let path = root.join(name);
+        super::foreign::refuse_other_database(root)?;
         create_private_dir(&path)?;
         let lock_path = path.join(LOCK_FILE);
         let lock = File::options()

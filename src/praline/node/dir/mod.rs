@@ -2,6 +2,7 @@
 
 pub(crate) mod atomic;
 pub mod data_dir;
+mod foreign;
 pub(crate) mod generated;
 pub(crate) mod identity;
 pub(crate) mod instance;
