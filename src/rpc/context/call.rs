@@ -161,7 +161,7 @@ impl Call {
     /// Returns a budget for reading parameters within the caller's limits.
     pub(crate) fn budget(&self) -> Budget<'_> {
         let mut budget = self.caller.quota.budget();
-        budget.accepts_bare_hex = self.node.conventions.accepts_bare_hex;
+        budget.conventions = self.node.conventions;
         budget
     }
 

@@ -186,7 +186,13 @@ impl Endpoint {
             // Its gas estimate must see the earlier transactions, and later ones must not take its nonce in the
             // meantime.
             Concurrency::Sends
-                if request.is_some_and(|request| lacks_gas(request, &caller.quota.budget())) =>
+                if request.is_some_and(|request| {
+                    lacks_gas(
+                        request,
+                        &caller.quota.budget(),
+                        self.context.node.conventions.gas_keys,
+                    )
+                }) =>
             {
                 Concurrency::Alone
             }
@@ -218,10 +224,10 @@ fn one_commit<'a>(mut cheats: impl Iterator<Item = Entry<'a>>) -> Vec<Entry<'a>>
 }
 
 /// Returns whether the first parameter is a transaction without a gas limit.
-fn lacks_gas(request: &Request<'_>, budget: &Budget<'_>) -> bool {
+fn lacks_gas(request: &Request<'_>, budget: &Budget<'_>, gas_keys: &[&str]) -> bool {
     let params = Params::parse(request.params, budget).ok();
     let fields = params.and_then(|params| Fields::parse(params.input(0)?).ok());
-    fields.is_some_and(|fields| fields.raw(&["gas", "gasLimit"]).is_none())
+    fields.is_some_and(|fields| fields.raw(gas_keys).is_none())
 }
 
 /// Returns the size of a call's id. The parsed call is not kept, because a batch may wait for a long time.

@@ -297,7 +297,7 @@ impl Method {
         let quota = Arc::clone(&call.caller.quota);
         let (running, _lists) = {
             let mut budget = quota.budget();
-            budget.accepts_bare_hex = call.node.conventions.accepts_bare_hex;
+            budget.conventions = call.node.conventions;
             let params = Params::parse_or_bare(params, self.bare_starts, &budget)?;
             ((self.start)(call, &params)?, quota.reserve_lists(&budget)?)
         };

@@ -33,6 +33,9 @@ pub(crate) struct Conventions {
     pub(crate) ranks_tips_by_gas_limit: bool,
     /// Whether a call gets all the gas that it names, if its client may also fill any block.
     pub(crate) grants_call_gas: bool,
+    /// The keys that give a transaction its gas limit. eth.rb sends too low a `gasLimit`, and
+    /// relies on the node to ignore it.
+    pub(crate) gas_keys: &'static [&'static str],
     /// Whether addresses, hashes and data may lack their `0x`.
     pub(crate) accepts_bare_hex: bool,
     /// The reason with which a stopping node closes its sockets normally. web3.js 1 reconnects
@@ -60,6 +63,7 @@ impl Conventions {
         shortens_log_ranges: false,
         ranks_tips_by_gas_limit: false,
         grants_call_gas: false,
+        gas_keys: &["gas", "gasLimit"],
         accepts_bare_hex: false,
         normal_close: None,
         locates_failures: false,

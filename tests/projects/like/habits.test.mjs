@@ -18,6 +18,7 @@ const inOrder = async (items, action) => {
 const CALLER = `0x600160005563f82c50f16000526007602052600060006024601c6a636f6e736f6c652e6c6f675afa600080808073${OTHER.slice(2)}5af400`;
 
 const SHARED = {
+  'the key `gasLimit`': async ({ sent }) => (await sent({ gasLimit: '0x12345' })).gas === '0x12345',
   'logs beyond the head': async ({ rpc, send }) => {
     await send({ to: undefined, data: '0x600080a0', gas: '0x20000' });
     return inOrder([{ fromBlock: '0x2' }, { fromBlock: '0x0', toBlock: '0x999' }], async (range) => (await rpc('eth_getLogs', range)).length);

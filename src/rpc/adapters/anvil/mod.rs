@@ -42,6 +42,7 @@ pub(super) static PERSONA: Persona = Persona {
         extends_receipts: true,
         merges_dumps: true,
         grants_call_gas: true,
+        gas_keys: &["gas"],
         accepts_bare_hex: true,
         ..Conventions::OWN
     },

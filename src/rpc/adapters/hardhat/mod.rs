@@ -50,6 +50,7 @@ pub(super) static PERSONA: Persona = Persona {
         shortens_log_ranges: true,
         ranks_tips_by_gas_limit: true,
         grants_call_gas: true,
+        gas_keys: &["gas"],
         ..Conventions::OWN
     },
     rules: &[

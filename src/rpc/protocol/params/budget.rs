@@ -1,6 +1,7 @@
 //! Carries the limits of a caller to the readers of its parameters.
 
 use crate::protocol::{
+    conventions::Conventions,
     error::RpcError,
     limits::{Group, Limit, Limits},
 };
@@ -20,8 +21,8 @@ pub(crate) struct Budget<'a> {
     limits: &'a Limits,
     group: Group,
     list_bytes: AtomicUsize,
-    /// Whether addresses, hashes and data may lack their `0x`.
-    pub(crate) accepts_bare_hex: bool,
+    /// Decides which spellings are read.
+    pub(crate) conventions: Conventions,
 }
 
 impl<'a> Budget<'a> {
@@ -30,7 +31,7 @@ impl<'a> Budget<'a> {
             limits,
             group,
             list_bytes: AtomicUsize::new(0),
-            accepts_bare_hex: false,
+            conventions: Conventions::OWN,
         }
     }
 

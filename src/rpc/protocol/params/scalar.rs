@@ -243,7 +243,7 @@ impl Argument for String {
 fn hex_digits<'t>(text: &'t str, json: Input<'_>) -> Result<&'t str, String> {
     let digits = text.strip_prefix("0x").or_else(|| text.strip_prefix("0X"));
     digits
-        .or(json.budget.accepts_bare_hex.then_some(text))
+        .or(json.budget.conventions.accepts_bare_hex.then_some(text))
         .ok_or_else(|| "hex string without 0x prefix".to_owned())
 }
 

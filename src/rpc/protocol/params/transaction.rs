@@ -59,7 +59,7 @@ fn without_blobs(fields: &Fields<'_>) -> Result<TransactionRequest, String> {
         max_fee_per_gas,
         max_priority_fee_per_gas: fields.get(&["maxPriorityFeePerGas"])?,
         max_fee_per_blob_gas: fields.get(&["maxFeePerBlobGas"])?,
-        gas: fields.get(&["gas", "gasLimit"])?,
+        gas: fields.get(fields.budget.conventions.gas_keys)?,
         value: fields.get(&["value"])?,
         input: TransactionInput {
             input: input.or(data),
