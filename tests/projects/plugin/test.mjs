@@ -94,6 +94,13 @@ for (const version of [2, 3]) {
       });
     }
 
+    test("a failed estimate or fill prints the logs and the frames of Hardhat's estimate", async () => {
+      const printed = async (METHOD, isOwn) => (await passes(specs('failure'), { env: { METHOD }, isOwn })).match(/paying.*|(at )?Till\.\w+ \(.*/g);
+      const wanted = await printed('eth_estimateGas', true);
+      assert.match(wanted.join(), /paying 3 of tea.*Till.sol:13/);
+      for (const method of ['eth_estimateGas', 'eth_fillTransaction']) assert.deepEqual(await printed(method), wanted);
+    });
+
     test('a fork has its block, and moves to others', async (t) => {
       const url = await upstream(t);
       const settings = { network: { chainId: 7, forking: { url, blockNumber: 2 } } };

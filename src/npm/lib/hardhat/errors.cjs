@@ -9,6 +9,9 @@
 /** The code of a failed execution. */
 const REVERTED = 3;
 
+/** viem fills a transaction instead of estimating it if a node can, which Hardhat's cannot. */
+const ESTIMATES = new Set(['eth_estimateGas', 'eth_fillTransaction']);
+
 /** Formats a frame as Hardhat does. */
 function frameLine(/** @type {Frame} */ { contract, function: name, file, line, address }) {
   const place = file ? `${file}${line ? `:${line}` : ''}` : (address ?? 'unknown');
@@ -51,6 +54,13 @@ class SolidityError extends ChainError {
     this.#frames = frames;
     // Waffle reads the last entry, which is the innermost. ethers copies all into its message.
     this.stackTrace = frames.length > 0 ? frames.map((frame) => frameLine(frame).trim()).reverse() : ['at <unknown>'];
+    // The reporter of Hardhat 3 looks for this among an error's causes.
+    this.solidityStack = this.stackTrace.toReversed().join('\n').replaceAll(/^at /gm, '');
+  }
+
+  /** Node would shorten a deeply nested cause to its name, and viem wraps an error several times. */
+  [Symbol.for('nodejs.util.inspect.custom')]() {
+    return this.stack;
   }
 
   retrace() {
@@ -71,7 +81,7 @@ const blockOf = (method, params) => params[1] ?? (method === 'eth_call' ? 'lates
 async function hardhatError(call, method, params, error) {
   const isSend = method === 'eth_sendTransaction' || method === 'eth_sendRawTransaction';
   const data = error.data?.data ?? error.data;
-  if (typeof data !== 'string' || !(isSend || method === 'eth_call' || method === 'eth_estimateGas')) return new ProviderError(error);
+  if (typeof data !== 'string' || !(isSend || method === 'eth_call' || ESTIMATES.has(method))) return new ProviderError(error);
   const hash = isSend ? (error.data.txHash ?? (await call('eth_getBlockByNumber', 'latest', false)).transactions.at(-1)) : undefined;
   const block = blockOf(method, params);
   const trace = await (isSend ? call('debug_stackTrace', hash) : call('debug_stackTrace', params[0], block)).catch(() => null);
@@ -80,4 +90,4 @@ async function hardhatError(call, method, params, error) {
   return new SolidityError(error.message, { data, transactionHash: isSame ? hash : undefined, frames: isSame ? trace.frames : [] });
 }
 
-module.exports = { ChainError, SolidityError, blockOf, hardhatError };
+module.exports = { ESTIMATES, ChainError, SolidityError, blockOf, hardhatError };

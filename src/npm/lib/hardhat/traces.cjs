@@ -2,7 +2,7 @@
 
 'use strict';
 
-const { blockOf } = require('./errors.cjs');
+const { ESTIMATES, blockOf } = require('./errors.cjs');
 
 /** @typedef {import('./errors.cjs').Call} Call */
 /** @typedef {{to?: string, input: string, error?: string, calls?: Frame[]}} Frame */
@@ -49,7 +49,7 @@ class ConsolePrinter {
   async after(method, params, { hash, hasFailed }) {
     this.#isNeeded ||= CODE_CARRIERS.has(method) && JSON.stringify(params).includes(CONSOLE);
     if (!this.#isNeeded) return;
-    if (method === 'eth_call' || (method === 'eth_estimateGas' && hasFailed)) {
+    if (method === 'eth_call' || (ESTIMATES.has(method) && hasFailed)) {
       await this.#print(traceCall(this.#call, params[0], blockOf(method, params), params[2]));
     }
     if (method.startsWith('eth_send') && typeof hash === 'string') this.#hashes.add(hash);
