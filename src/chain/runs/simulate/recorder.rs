@@ -1,7 +1,7 @@
 //! Records a call's logs, and transfers of ether among them if requested (geth's `logtracer.go`).
 //!
-//! A transfer is recorded as an ERC-20 `Transfer` from ERC-7528's address. As in geth, the logs of a failed frame are
-//! removed, and their indices are not reused.
+//! A transfer is recorded as an ERC-20 `Transfer` from ERC-7528's address. The logs of a failed
+//! frame are removed, and their indices are not reused, as the tests of execution-apis expect.
 
 use super::NumberedLog;
 use crate::call::halt::{LastStep, is_out_of_gas};
