@@ -30,6 +30,14 @@ for (const nodes of against === 'anvil' ? [undefined] : [1, 3]) {
   });
 }
 
+test("the manual's recipe for prool imitates anvil", { skip: against === 'anvil' }, async (t) => {
+  const port = await freePorts(1);
+  const instance = Instance.anvil({ binary: praline, like: 'anvil', port });
+  await instance.start();
+  t.after(() => instance.stop());
+  assert.match(await rpc(`http://127.0.0.1:${port}`, 'web3_clientVersion'), /^anvil\/v/);
+});
+
 test('PRALINE_NODES replaces the flag that prool has no type for', { skip: against === 'anvil' }, async () => {
   const port = await freePorts(3);
   process.env.PRALINE_NODES = '1';
