@@ -32,7 +32,10 @@ pub(super) fn improve(mut error: Error, words: &[OsString]) -> Error {
     };
     if let Some(tip) = tip {
         error.remove(ContextKind::SuggestedSubcommand);
-        error.remove(ContextKind::SuggestedArg);
+        if error.remove(ContextKind::SuggestedArg).is_some() {
+            // The usage line would show the flag that clap has guessed.
+            error.remove(ContextKind::Usage);
+        }
         let tips = ContextValue::StyledStrs(vec![tip.into()]);
         error.insert(ContextKind::Suggested, tips);
     }
