@@ -53,7 +53,7 @@ pub fn generated_count(
     Err(NodeError::OtherCount {
         path: root.to_owned(),
         remedy: made.map_or_else(
-            || "leave out `--nodes`".to_owned(),
+            || "leave out `--nodes` and `--like`, or restore a backup with `praline restore --nodes N`".to_owned(),
             |made| format!("use `--nodes {made}`"),
         ),
     })
