@@ -68,7 +68,7 @@ for project in tests/clients tests/projects/hardhat2 tests/projects/like; do
 done
 if [[ "${1:-}" == --fork-contracts ]]; then
     program
-    scripts/npm_install.sh tests/projects >&2
+    node tests/projects/install.mjs >&2
     exec node benches/fork/contracts.mjs "${CARGO_TARGET_DIR:-target}/fork-contracts"
 fi
 if [[ "${1:-}" == --costs ]]; then
