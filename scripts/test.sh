@@ -10,6 +10,7 @@
 #   --weekly    adds the steps of the scheduled workflow: the JavaScript tracers, the site, all of coverage's accuracy, three
 #               more topologies for the clients, older Hardhats, the newest clients, the programs for arm64 and Windows under qemu and Wine,
 #               random pauses of nodes, instruction counts beside the last release, long chains for geth to import, geth's answers, and forks of geth
+#   --short     leaves out the long steps and most simulator seeds, for a machine with two slow cores
 #   --anvil     adds a run of the clients against anvil, which checks the tests
 #   --list      prints the selected steps instead of running them
 #
@@ -34,6 +35,7 @@ rust_selections='unit kills seeds'
 first_tier="$rust_selections clients-on-three"
 weekly='js-tracer site accuracy hardhats newest clients-on-one clients-on-two-of-three clients-on-three-in-one offline arm64 windows pauses instructions'
 weekly+=' geth-blocks geth-answers geth-forks'
+long='tab tabs page wheel go java machines web3-own projects-on-one drop-in clients-on-branch recipes measured month'
 # These run once more after a failure. The client suites on clusters check safety properties throughout, and nextest retries by itself.
 retried='page tabs web3-own projects-on-one drop-in clients-on-one npm recipes wheel plugin hardhats like measured alerts'
 known="$builds $installs $timed ${shared[*]}"
@@ -199,6 +201,8 @@ rust_tests() {
     : >"$PRALINE_SKIPS"
     {
         if cargo nextest --version >/dev/null 2>&1; then
+            # The first tier has run these unit tests.
+            [[ $name != rust || -z $rest ]] || targets+=(--filterset 'not kind(lib) or package(simulator)')
             "${cargo[@]}" nextest run "${targets[@]}" --hide-progress-bar --color never -- "$@" || code=1
             [[ $name != rust ]] || cargo test --locked --workspace --no-fail-fast --doc || code=1
         else
@@ -277,11 +281,12 @@ side_by_side() {
 second_tier=''
 for step in $known; do has "$first_tier $weekly clients-on-anvil" "$step" || second_tier+=" $step"; done
 
-named='' added='' only='' list=''
+named='' added='' only='' list='' short='' rest=''
 for argument; do
     case $argument in
     --all) named+=" ${first_tier#"$rust_selections"} $second_tier" ;;
-    --rest) named+=" $second_tier" ;;
+    --rest) named+=" $second_tier" rest=1 ;;
+    --short) short=1 ;;
     --weekly) added+=" $weekly" ;;
     --anvil) added+=" clients-on-anvil" ;;
     --only) only=1 ;;
@@ -300,6 +305,10 @@ named=${named:-$first_tier}
 selected="$named$added"
 if [[ -z $only ]]; then
     for step in $named $added; do selected+=" $(needs "$step")"; done
+fi
+if [[ -n $short ]]; then
+    selected=$(for step in $selected; do has "$long" "$step" || printf '%s ' "$step"; done)
+    export PRALINE_SIM_SEEDS=${PRALINE_SIM_SEEDS:-20-50} PRALINE_WITHOUT_TAB=1
 fi
 if [[ -n $list ]]; then
     for step in $known; do ! has "$selected" "$step" || echo "$step"; done

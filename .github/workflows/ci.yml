@@ -60,7 +60,7 @@ jobs:
         run: |
           programs=$(scripts/old.sh)
           echo "PRALINE_OLD=$programs" >>"$GITHUB_ENV"
-      - run: .ci/run
+      - run: .ci/run --long
   systems:
     strategy:
       fail-fast: false

@@ -4,7 +4,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { freePort, shim, start } from './project.mjs';
 
-test('the installed program serves the node for tabs', async () => {
+const skip = process.env.PRALINE_WITHOUT_TAB && '`scripts/test.sh --short` does not build the node for tabs';
+
+test('the installed program serves the node for tabs', { skip }, async () => {
   const [port, relay] = [await freePort(), await freePort()];
   const program = start(shim, ['browser', '--port', `${port}`, '--relay-port', `${relay}`]);
   const [, url] = await program.until(/(http:\/\/localhost:\d+\/)#2/);
