@@ -101,6 +101,10 @@ for (const version of [2, 3]) {
       for (const method of ['eth_estimateGas', 'eth_fillTransaction']) assert.deepEqual(await printed(method), wanted);
     });
 
+    test('an estimate leaves gas to inner calls whose failure would be caught', async () => {
+      assert.match(await passes(specs('inner-gas')), /3 passing/);
+    });
+
     test('a fork has its block, and moves to others', async (t) => {
       const url = await upstream(t);
       const settings = { network: { chainId: 7, forking: { url, blockNumber: 2 } } };

@@ -8,7 +8,7 @@ const { ChainError, SolidityError, hardhatError } = require('./errors.cjs');
 const { noteRequest, setLogging } = require('./log.cjs');
 const { branchFor, providerAt } = require('./nodes.cjs');
 const { chosenDate, configOf, warn } = require('./settings.cjs');
-const { ConsolePrinter, hex, warnOfLostLogs, withInnerGas } = require('./traces.cjs');
+const { ConsolePrinter, hex, warnOfLostLogs } = require('./traces.cjs');
 
 /**
  * @typedef {import('./settings.cjs').Network} Network
@@ -115,9 +115,6 @@ class HardhatChain extends EventEmitter {
     else if (!method.startsWith('eth_')) this.#steady.clear();
     if (method === 'hardhat_setLoggingEnabled') this.#log(name, params[0]);
     if (method === 'evm_revert') this.emit('hardhatNetworkRevertSnapshot');
-    if (method === 'eth_estimateGas' && this.#network.gasEstimationMode === 'noInternalOutOfGas') {
-      return withInnerGas(this.#call, params, result);
-    }
     await printer.after(method, params, { hash: result });
     this.#watchPool();
     return result;

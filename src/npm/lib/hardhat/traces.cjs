@@ -1,11 +1,11 @@
-// Reads call trees for two habits of Hardhat: `console.log` before the response, and estimates that leave gas to inner calls.
+// Reads call traces to print `console.log` before the response, as Hardhat does.
 
 'use strict';
 
 const { ESTIMATES, blockOf } = require('./errors.cjs');
 
 /** @typedef {import('./errors.cjs').Call} Call */
-/** @typedef {{to?: string, input: string, error?: string, calls?: Frame[]}} Frame */
+/** @typedef {{to?: string, input: string, calls?: Frame[]}} Frame */
 
 /** The address of the console without its leading zeros, as it stands in a contract's code. */
 const CONSOLE = '636f6e736f6c652e6c6f67';
@@ -17,7 +17,7 @@ const MAY_MINE = /^(eth_send|eth_getTransactionReceipt|(evm|hardhat)_mine)/;
 /** @type {(frame: Frame) => Frame[]} */
 const innerFrames = ({ calls = [] }) => calls.flatMap((frame) => [frame, ...innerFrames(frame)]);
 
-/** @type {(call: Call, request: object, block: unknown, stateOverrides?: object) => Promise<Frame & {gas: string}>} */
+/** @type {(call: Call, request: object, block: unknown, stateOverrides?: object) => Promise<Frame>} */
 const traceCall = (call, request, block, stateOverrides) => call('debug_traceCall', request, block, { ...TRACER, stateOverrides });
 
 const warnOfLostLogs = (/** @type {Error} */ error) => console.warn(`praline: no console.log: ${error.message}`);
@@ -79,30 +79,7 @@ class ConsolePrinter {
   }
 }
 
-/**
- * Raises an estimate until no inner call runs out of gas, as Hardhat 3 does. A contract may catch such a failure.
- * @type {(call: Call, params: any[], estimate: string) => Promise<string>}
- */
-async function withInnerGas(call, [request, block, stateOverrides], estimate) {
-  if (estimate === '0x5208') return estimate;
-  /** @type {(gas?: number) => Promise<Frame & {gas: string}>} */
-  const trace = (gas) => traceCall(call, gas ? { ...request, gas: hex(gas) } : request, block ?? 'pending', stateOverrides);
-  /** @param {Frame} tree */
-  const starves = (tree) => innerFrames(tree).some(({ error }) => error?.includes('out of gas'));
-  let low = Number(estimate);
-  if (!starves(await trace(low))) return estimate;
-  const most = await trace();
-  let high = Number(most.gas);
-  if (starves(most)) return hex(high);
-  while (high - low > low / 64) {
-    const middle = Math.min(2 * low, Math.floor((low + high) / 2));
-    if (starves(await trace(middle))) low = middle;
-    else high = middle;
-  }
-  return hex(high);
-}
-
 /** @param {number | bigint} number */
 const hex = (number) => `0x${number.toString(16)}`;
 
-module.exports = { CONSOLE_ADDRESS, ConsolePrinter, hex, warnOfLostLogs, withInnerGas };
+module.exports = { CONSOLE_ADDRESS, ConsolePrinter, hex, warnOfLostLogs };

@@ -42,4 +42,13 @@ contract Till {
     function tryFill() external {
         try this.fill() {} catch {}
     }
+
+    function tryDeepFill() external {
+        try this.tryFill() {} catch {}
+    }
+
+    function starveAndFill() external {
+        try this.fill{gas: 5000}() {} catch {}
+        try this.fill() {} catch {}
+    }
 }
