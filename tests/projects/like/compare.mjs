@@ -1,31 +1,35 @@
 // Runs a sequence on a real node and on Praline, and compares their responses and their chains after each step.
 
 import { isDeepStrictEqual } from 'node:util';
-import { send, withPair } from './nodes.mjs';
+import { Subscriber, catchUp, describeChange, learnNames } from './events.mjs';
+import { EVENT_RULES, send, withPair } from './nodes.mjs';
 import { ALICE, OTHER, WORD, callOf, isLaterTime, methodOf } from './steps.mjs';
 
 /** @typedef {{steps: string[], aspect: string, peer: unknown, praline: unknown}} Difference */
 
-export const OF_RESPONSE = ['result', 'code'];
+const OF_ORDER = ['eventOrder', 'beforeResponse', 'afterNextResponse'];
+export const OF_RESPONSE = ['result', 'code', 'id', 'events', ...OF_ORDER];
 /** No step depends on these, so the sequence goes on without them. */
 const APART = ['baseFee', 'pendingNonce'];
 /** After any other difference, the chains are not alike. */
 export const endsSequence = (/** @type {string} */ aspect) => ![...OF_RESPONSE, ...APART].includes(aspect);
 
-const blocksOf = (changes) => changes?.map((change) => change.blockNumber ?? change.length);
+const changesOf = (changes, names) => changes?.map((change) => describeChange(change, names));
+const LISTENS = /^eth_(new.*Filter|subscribe)$/;
 
 /** Results of which only a part can be equal on two chains. */
 const COMPARED = {
   eth_sendTransaction: (hash) => hash.length,
+  eth_subscribe: (id) => typeof id,
   eth_newFilter: (id) => typeof id,
   eth_newBlockFilter: (id) => typeof id,
   eth_newPendingTransactionFilter: (id) => typeof id,
-  eth_getFilterChanges: blocksOf,
-  eth_getFilterLogs: blocksOf,
-  eth_getLogs: blocksOf,
+  eth_getFilterChanges: changesOf,
+  eth_getFilterLogs: changesOf,
+  eth_getLogs: changesOf,
   eth_getTransactionByHash: ({ type, nonce, gas, gasPrice, maxFeePerGas, maxPriorityFeePerGas }) => [type, nonce, gas, maxFeePerGas ?? gasPrice, maxPriorityFeePerGas],
-  eth_getTransactionReceipt: (receipt) =>
-    receipt && { ...receipt, blockHash: null, transactionHash: null, blockTimestamp: typeof receipt.blockTimestamp, logs: blocksOf(receipt.logs) },
+  eth_getTransactionReceipt: (receipt, names) =>
+    receipt && { ...receipt, blockHash: null, transactionHash: null, blockTimestamp: typeof receipt.blockTimestamp, logs: changesOf(receipt.logs, names) },
   evm_snapshot: (id) => typeof id,
   evm_mine_detailed: (blocks) => blocks.map(({ number, transactions }) => [number, transactions.length]),
   hardhat_dropTransaction: (result) => (typeof result === 'string' ? result.length : result),
@@ -33,17 +37,25 @@ const COMPARED = {
   hardhat_metadata: ({ chainId, latestBlockNumber, forkedNetwork }) => [chainId, latestBlockNumber, forkedNetwork ?? null],
 };
 
+/** Keeps what later steps refer to. */
+function remember(memory, [method, first], result) {
+  if (method === 'evm_snapshot') memory.snapshots.push(result);
+  if (method === 'evm_revert' && result === true) {
+    memory.snapshots = memory.snapshots.filter((id) => Number(id) < Number(first));
+    memory.used = first;
+  }
+  if (method === 'eth_sendTransaction') memory.hash = result;
+  if (LISTENS.test(method)) memory[method === 'eth_subscribe' ? 'subscriptions' : 'filters'].push(result);
+  if (method === 'hardhat_dumpState') memory.dump = result;
+}
+
 /** Takes a step on one node, and returns all aspects. Those that a node cannot tell are `undefined`. */
 async function observe(server, step, memory) {
   const method = methodOf(step);
-  const [{ result, error }] = await send(server, callOf(step, memory));
-  if (!error && method === 'evm_snapshot') memory.snapshots.push(result);
-  // Nodes differ in whether they use the ids of reverted snapshots again.
-  if (result === true && method === 'evm_revert') memory.snapshots.splice(step.includes('OLDEST') ? 0 : -1);
-  if (!error && method === 'eth_sendTransaction') memory.hash = result;
-  if (!error && /^eth_new.*Filter$/.test(method)) memory.filter = result;
-  if (!error && method === 'hardhat_dumpState') memory.dump = result;
-  await server.settle?.();
+  const call = callOf(step, memory);
+  const { result, error } = memory.subscriber ? await memory.subscriber.step(call) : (await send(server, call))[0];
+  if (!error) remember(memory, call, result);
+  await server.settle?.(method, result);
   const responses = await send(
     server,
     ['eth_getBlockByNumber', 'latest', false],
@@ -56,13 +68,17 @@ async function observe(server, step, memory) {
   );
   const [head, automine, pool, pendingNonce, code, slot, ...accounts] = responses.map((response) => response.result);
   if (!head) return { blocks: null, notes: {} };
-  const isNamedTime = Number(head.timestamp) !== memory.headTime && isLaterTime(Number(head.timestamp));
+  if (memory.names) await learnNames(server, memory, head);
   memory.headTime = Number(head.timestamp);
+  // Only the first block with such a time was given it. Later ones read it from the clock.
+  const isNamedTime = isLaterTime(memory.headTime) && !memory.times.has(memory.headTime);
+  memory.times.add(memory.headTime);
   memory.index++;
   return {
     accepted: !error,
     code: error?.code,
-    result: error ? undefined : (COMPARED[method] ?? ((same) => same))(result),
+    result: error ? undefined : (COMPARED[method] ?? ((same) => same))(result, memory.names),
+    id: method === 'evm_snapshot' || (LISTENS.test(method) && !server.hasRandomIds) ? result : undefined,
     automine,
     blocks: [head.number, head.transactions.length, head.gasUsed],
     state: [code, BigInt(slot.replace(/^0x$/, '0')).toString(16), ...accounts],
@@ -82,27 +98,44 @@ function isEqual(aspect, step, { [aspect]: peer, notes }, { [aspect]: ours }, sl
   return isDeepStrictEqual(peer, ours) || (isClock && typeof peer === typeof ours && Math.abs(peer - ours) <= slack);
 }
 
+/** Returns the memory of one node. Only sequences that need them pay for names and for a socket. */
+async function memoryFor(server, sequence) {
+  const names = sequence.some((step) => /Filter|Logs|Receipt|subscribe/.test(step)) ? new Map() : undefined;
+  const subscriber = sequence.some((step) => step.includes('subscribe')) ? await Subscriber.connect(server) : undefined;
+  return { index: 0, snapshots: [], filters: [], subscriptions: [], headTime: 0, times: new Set(), names, subscriber };
+}
+
+/** Takes a step on both nodes, and returns the aspects of each with those of its events. */
+async function observeBoth(name, servers, memories, step, patienceMs) {
+  const sides = await Promise.all(servers.map((server, side) => observe(server, step, memories[side])));
+  if (!memories[0].subscriber) return sides;
+  if (isDeepStrictEqual(sides[0].blocks, sides[1].blocks)) await catchUp(memories.map(({ subscriber }) => subscriber), patienceMs);
+  return memories.map(({ subscriber, names }, side) => ({ ...sides[side], ...subscriber.take(names, EVENT_RULES[name]) }));
+}
+
 /**
  * Returns the differences of a sequence, and the number of steps that were compared. A last block shows what the steps have prepared.
  * @param {string} name
  * @param {string[]} sequence
+ * @param {number} patienceMs how long an event may be missing on one side
  */
-export function compare(name, sequence) {
+export function compare(name, sequence, patienceMs = 10_000) {
   const began = Date.now();
   /** @type {Difference[]} */
   const differences = [];
   const steps = [];
   return withPair(name, async (servers) => {
-    const memories = servers.map(() => ({ index: 0, snapshots: [], headTime: 0 }));
-    const observeBoth = (step) => Promise.all(servers.map((server, side) => observe(server, step, memories[side])));
-    await observeBoth('eth_chainId()');
+    const memories = await Promise.all(servers.map((server) => memoryFor(server, sequence)));
+    await observeBoth(name, servers, memories, 'eth_chainId()', patienceMs);
     for (const step of [...sequence, 'evm_mine()']) {
       steps.push(step);
-      const [peer, ours] = await observeBoth(step);
-      const slack = Math.ceil((Date.now() - began) / 1000) + steps.length;
+      const [peer, ours] = await observeBoth(name, servers, memories, step, patienceMs);
+      // Hardhat adds the time since a snapshot to its clock when it reverts.
+      const slack = 2 * Math.ceil((Date.now() - began) / 1000) + steps.length;
       for (const aspect of Object.keys(peer).filter((key) => key !== 'notes' && peer[key] !== undefined)) {
         if (isEqual(aspect, step, peer, ours, slack)) continue;
         if (OF_RESPONSE.includes(aspect) && peer.accepted !== ours.accepted) continue;
+        if (OF_ORDER.includes(aspect) && !isDeepStrictEqual(peer.events, ours.events)) continue;
         if (APART.includes(aspect) && differences.some((earlier) => earlier.aspect === aspect)) continue;
         const shown = (side) => (['accepted', 'code'].includes(aspect) && side.code ? `${side.code} ${side.notes.message}` : side[aspect]);
         differences.push({ steps: [...steps], aspect, peer: shown(peer), praline: shown(ours) });
@@ -119,11 +152,15 @@ export function compare(name, sequence) {
  */
 export async function shrink(name, difference, isWanted) {
   let least = difference;
-  for (let index = least.steps.length - 2; index >= 0; index--) {
-    const { differences } = await compare(name, least.steps.toSpliced(index, 1));
-    const isShorter = ({ aspect, steps }) => aspect === least.aspect && steps.length < least.steps.length;
-    least = differences.find((found) => isShorter(found) && isWanted(found)) ?? least;
-    index = Math.min(index, least.steps.length - 1);
+  // Each attempt starts two nodes, so long runs of steps go first.
+  for (let size = least.steps.length; size > 1; ) {
+    size = Math.ceil(Math.min(size, least.steps.length) / 2);
+    for (let end = least.steps.length - 1; end > 0; end = Math.min(end - size, least.steps.length - 1)) {
+      // The test has failed by now, so impatience cannot change its verdict.
+      const { differences } = await compare(name, least.steps.toSpliced(Math.max(end - size, 0), Math.min(size, end)), 200);
+      const isShorter = ({ aspect, steps }) => aspect === least.aspect && steps.length < least.steps.length;
+      least = differences.find((found) => isShorter(found) && isWanted(found)) ?? least;
+    }
   }
   return least;
 }

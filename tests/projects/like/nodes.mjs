@@ -1,12 +1,15 @@
 // Starts a real dev node and Praline's likeness of it, each with a new chain and the usual accounts.
 
+import { mkdtempSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { foundry, praline, root, start } from '../../clients/lib/serve.mjs';
 
 export const MNEMONIC = `${'test '.repeat(11)}junk`;
-/** @typedef {{url: string, banner?: string, stop(): Promise<unknown>, settle?(): Promise<void>}} Server */
+/** @typedef {{url: string, banner?: string, stop(): Promise<unknown>, settle?(method?: string, result?: unknown): Promise<void>, breaksBatches?: boolean, hasRandomIds?: boolean}} Server */
 
 /** @returns {Promise<Server>} */
 export async function program(command, args) {
@@ -34,14 +37,54 @@ export const PEERS = {
         if (!automine.result || pool.result.pending === '0x0') return;
       }
     }
-    return { ...server, settle };
+    return { ...server, settle, hasRandomIds: true };
   },
   async ganache() {
     const server = createRequire(import.meta.url)('ganache').server({ wallet: { mnemonic: MNEMONIC }, logging: { quiet: true } });
     await server.listen(0, '127.0.0.1');
     return { url: `http://127.0.0.1:${server.address().port}`, stop: () => server.close() };
   },
+  async 'ganache-6'() {
+    const folder = mkdtempSync(join(tmpdir(), 'praline-ganache-'));
+    const { prepareStackTrace } = Error;
+    // This gas price is the default of the command, which `--like` imitates.
+    const server = createRequire(import.meta.url)('ganache-cli').server({ mnemonic: MNEMONIC, gasPrice: 20e9, db_path: folder });
+    // Otherwise, every error of this process would go through ganache's large source map.
+    Error.prepareStackTrace = prepareStackTrace;
+    await promisify(server.listen)(0, '127.0.0.1');
+    const url = `http://127.0.0.1:${server.address().port}`;
+    async function settle(method, result) {
+      // These two lines avoid bugs that edge-cases.md describes.
+      if (method === 'eth_newBlockFilter') await send({ url }, ['eth_getFilterChanges', result]);
+      if (method === 'evm_revert') server.provider.engine._blockTracker._currentBlock = undefined;
+      // Logs are collected after the response, and any request about a filter waits for that.
+      await send({ url }, ['eth_uninstallFilter', '0xfff']);
+    }
+    const stop = () => promisify(server.close)().finally(() => rmSync(folder, { recursive: true }));
+    return { url, settle, stop, breaksBatches: true };
+  },
 };
+
+const KINDS = ['newHeads', 'logs', 'newPendingTransactions'];
+
+/**
+ * The kinds of subscription whose events a real node delivers in the same way in every run.
+ * @typedef {object} EventRules
+ * @property {string[]} ordered in a fixed order, even across subscriptions
+ * @property {string[]} timed on a fixed side of the response to the request that caused them
+ * @property {string[]} prompt before the response to the next request
+ */
+
+/** @type {Record<string, EventRules>} */
+export const EVENT_RULES = {
+  hardhat: { ordered: [], timed: KINDS, prompt: KINDS },
+  anvil: { ordered: [], timed: [], prompt: [] },
+  ganache: { ordered: KINDS, timed: KINDS, prompt: KINDS },
+  'ganache-6': { ordered: ['newHeads'], timed: ['newHeads'], prompt: ['newHeads'] },
+};
+
+/** Whether each real node meets a second one of its kind, which shows what is random in it. */
+export const IS_CONTROL = Boolean(process.env.PRALINE_LIKE_CONTROL);
 
 export const likeness = (/** @type {string} */ name, flags = []) =>
   program(praline, ['--like', name, '--mnemonic', MNEMONIC, '--ephemeral', '--no-artifacts', '--write-timeout', '30000', ...flags]);
@@ -54,7 +97,7 @@ export const likeness = (/** @type {string} */ name, flags = []) =>
  * @param {string[]} flags for anvil and its likeness
  */
 export async function withPair(name, action, flags = []) {
-  const starts = [PEERS[name](flags), likeness(name, flags)];
+  const starts = [PEERS[name](flags), IS_CONTROL ? PEERS[name](flags) : likeness(name, flags)];
   try {
     return await action(await Promise.all(starts));
   } finally {
@@ -68,7 +111,9 @@ export async function withPair(name, action, flags = []) {
  * @param {[string, ...unknown[]][]} calls
  * @returns {Promise<{result?: any, error?: {code: number, message: string}}[]>}
  */
-export async function send({ url }, ...calls) {
+export async function send({ url, breaksBatches }, ...calls) {
+  // In ganache 6, one error spoils the other responses of a batch.
+  if (breaksBatches) return (await Promise.all(calls.map((call) => send({ url }, call)))).flat();
   const body = JSON.stringify(calls.map(([method, ...params], id) => ({ jsonrpc: '2.0', id, method, params })));
   const response = await fetch(url, { method: 'POST', headers: { 'content-type': 'application/json' }, body, signal: AbortSignal.timeout(60_000) });
   return (await response.json()).sort((a, b) => a.id - b.id);

@@ -1,6 +1,7 @@
 // The steps of which sequences are drawn. A step is the text of a call; a word in capitals stands for a value.
 
 export const ALICE = '0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266';
+const BOB = '0x70997970c51812dc3a010c7d01b50e0d17dc79c8';
 /** An address without a key. */
 export const OTHER = `0x${'12'.repeat(20)}`;
 export const WORD = `0x${'ab'.repeat(32)}`;
@@ -17,9 +18,9 @@ const bid = (feeCap, tip) => ({ ...UNPRICED, nonce: '0x0', maxFeePerGas: `0x${(f
 
 /**
  * Returns the values of the words.
- * @param {{index: number, snapshots: unknown[], hash?: string, dump?: string, filter?: string, headTime: number}} memory of one node
+ * @param {{index: number, snapshots: unknown[], used?: string, hash?: string, dump?: string, filters: string[], subscriptions: string[], headTime: number}} memory of one node
  */
-const values = ({ index, snapshots, hash = WORD, dump = '0x00', filter = '0xfff', headTime }) => ({
+const values = ({ index, snapshots, used = '0xff', hash = WORD, dump = '0x00', filters, subscriptions, headTime }) => ({
   ALICE,
   OTHER,
   NEWCOMER,
@@ -35,9 +36,19 @@ const values = ({ index, snapshots, hash = WORD, dump = '0x00', filter = '0xfff'
   HEAD_TIME: headTime,
   NEWEST: snapshots.at(-1) ?? '0xff',
   OLDEST: snapshots[0] ?? '0xff',
+  // The id of the last revert, which Brownie uses again.
+  USED: used,
   HASH: hash,
   DUMP: dump,
-  FILTER: filter,
+  FILTER: filters.at(-1) ?? '0xfff',
+  FIRST_FILTER: filters[0] ?? '0xfff',
+  SUBSCRIPTION: subscriptions.at(-1) ?? '0xfff',
+  TOPIC: `0x${'2'.padStart(64, '0')}`,
+  // Logs the topics 1 and 2. Its higher price decides its place in a block.
+  TWO_LOGS: { from: BOB, gas: TRANSFER.gas, gasPrice: '0x4a817c800', data: '0x600160006000a1600260006000a1' },
+  LOG_AND_FAIL: { ...TRANSFER, to: undefined, data: '0x60006000a0fe' },
+  TOO_MUCH_GAS: { ...TRANSFER, gas: '0xffffffff' },
+  TOO_MUCH_VALUE: { ...TRANSFER, value: '0xffffffffffffffffffffffff' },
   LOGGING: { ...TRANSFER, to: undefined, data: '0x60006000a0' },
   UNPRICED,
   BID: bid(10, 2),
@@ -51,8 +62,10 @@ const values = ({ index, snapshots, hash = WORD, dump = '0x00', filter = '0xfff'
   GAS_LEFT: { data: '0x5a60005260206000f3' },
 });
 
+/** A round time some months ahead. ganache 6 crashes on times after January 2038. */
+const SOON = (Math.ceil(Date.now() / 1e9) + 10) * 1_000_000;
 /** A time beyond all that earlier steps can reach. */
-const laterTime = (/** @type {number} */ index) => 4_000_000_000 + 1_000_000 * index;
+const laterTime = (/** @type {number} */ index) => SOON + 1_000_000 * index;
 export const isLaterTime = (/** @type {number} */ time) => time >= laterTime(0) && time % 1_000_000 === 0;
 
 export const TRANSACTIONS = ['TRANSFER', 'FROM_OTHER', 'REVERTING'].map((name) => `eth_sendTransaction(${name})`);
@@ -61,6 +74,7 @@ export const TRANSACTIONS = ['TRANSFER', 'FROM_OTHER', 'REVERTING'].map((name) =
 export const CHEATS = `
   evm_addAccount(OTHER,"")
   evm_increaseTime(1000) evm_increaseTime("0x1000") evm_increaseTime(0)
+  evm_lockUnknownAccount(OTHER) evm_unlockUnknownAccount(OTHER)
   evm_mine() evm_mine(LATER) evm_mine(HEAD_TIME) evm_mine(5) evm_mine({"blocks":3}) evm_mine({"timestamp":LATER})
   evm_mine_detailed()
   evm_removeAccount(OTHER,"")
@@ -124,6 +138,15 @@ export const stories = (pause) =>
     'eth_call(CALLER,"latest") eth_call(GAS_LEFT,"latest") eth_call(UNFUNDED,"latest")',
   ].map((story) => story.split(' '));
 
+/** The sender can afford either transfer but not both, which Hardhat finds only while it mines. */
+export const OVERDRAFT = [
+  'evm_setAutomine(false)',
+  'eth_sendTransaction(TRANSFER)',
+  'hardhat_setBalance(ALICE,"0x1000000000000000")',
+  'evm_setAutomine(true)',
+  'eth_sendTransaction(TRANSFER)',
+];
+
 export const methodOf = (/** @type {string} */ step) => step.split('(')[0];
 
 /** Returns a step as a method and its parameters. */
@@ -133,15 +156,49 @@ export function callOf(/** @type {string} */ step, /** @type {Parameters<typeof 
   return [methodOf(step), ...JSON.parse(`[${list}]`)];
 }
 
+/** Returns the random choices of a seed. */
+function diceOf(/** @type {number} */ seed) {
+  let state = seed;
+  const below = (/** @type {number} */ count) => Math.floor(((state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0) / 2 ** 32) * count);
+  below(1);
+  return { below, draw: (list) => list[below(list.length)] };
+}
+
 /**
  * Returns the sequence of a seed. Consecutive seeds begin with each of `firsts` in turn.
  * @type {(seed: number, firsts: string[], cheats: string[], length: number) => string[]}
  */
 export function sequenceOf(seed, firsts, cheats, length) {
-  let state = seed;
-  const below = (/** @type {number} */ count) => Math.floor(((state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0) / 2 ** 32) * count);
+  const { below, draw } = diceOf(seed);
   const often = [...TRANSACTIONS, TRANSACTIONS[0], 'evm_snapshot()', 'evm_revert(NEWEST)'];
-  const draw = (/** @type {string[]} */ list) => list[below(list.length)];
-  below(1);
   return [firsts[seed % firsts.length], ...Array.from({ length: length - 1 }, () => draw(below(5) < 2 ? often : cheats))];
+}
+
+const sends = (/** @type {string} */ names) => names.replace(/\w+/g, 'eth_sendTransaction($&)');
+
+/** What a test suite does, by subject. Each subject has a weight, and a repeated step is likelier. */
+const SUBJECTS = {
+  sends: [5, sends('TRANSFER LOGGING TWO_LOGS TWO_LOGS')],
+  failures: [2, sends('REVERTING REVERTING LOG_AND_FAIL FROM_OTHER TOO_MUCH_GAS TOO_MUCH_VALUE')],
+  snapshots: [2, 'evm_snapshot()'],
+  reverts: [2, 'evm_revert(NEWEST) evm_revert(NEWEST) evm_revert(OLDEST) evm_revert(USED)'],
+  time: [1, 'evm_increaseTime(1000) evm_mine(LATER) evm_setNextBlockTimestamp(LATER) evm_setTime(LATER_MS)'],
+  blocks: [2, 'evm_mine() evm_mine() hardhat_mine("0x3")'],
+  modes: [2, 'miner_stop() miner_start() evm_setAutomine(false) evm_setAutomine(true) evm_setAutomine(true) evm_setIntervalMining(600000) evm_setIntervalMining(0)'],
+  filters: [1, 'eth_newFilter({}) eth_newFilter({"fromBlock":"0x0","topics":[TOPIC]}) eth_newBlockFilter() eth_newPendingTransactionFilter()'],
+  subscriptions: [1, 'eth_subscribe("newHeads") eth_subscribe("logs",{}) eth_subscribe("logs",{"topics":[TOPIC]}) eth_subscribe("newPendingTransactions")'],
+  polls: [3, `${POLL} eth_getFilterChanges(FIRST_FILTER)`],
+  others: [2, 'eth_getFilterLogs(FILTER) eth_getLogs({"fromBlock":"0x0"}) eth_uninstallFilter(FILTER) eth_unsubscribe(SUBSCRIPTION)'],
+};
+
+/**
+ * Returns the mixed sequence of a seed. It begins to listen first, so that every block has events.
+ * @type {(seed: number, isPossible: (step: string) => boolean, length: number) => string[]}
+ */
+export function mixOf(seed, isPossible, length) {
+  // The first choices of neighboring seeds would be alike.
+  const { draw } = diceOf(Math.imul(seed, 0x9e3779b1));
+  const weighted = Object.entries(SUBJECTS).flatMap(([subject, [weight]]) => Array(weight).fill(subject));
+  const opening = ['subscriptions', 'filters', 'subscriptions', 'snapshots'];
+  return Array.from({ length }, (_, index) => draw(SUBJECTS[opening[index] ?? draw(weighted)][1].split(' ').filter(isPossible)));
 }
