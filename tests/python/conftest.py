@@ -34,7 +34,6 @@ def compiled(tmp_path_factory):
     """A project of Foundry with the guide's files: its blocks of code that begin with a file's name."""
     project = tmp_path_factory.mktemp("compiled")
     (project / "src").mkdir()
-    (project / "foundry.toml").touch()
     for text, name in re.findall(r"^```\w+\n((?://|#) (\S+\.\w+)\n.*?)^```", GUIDE, re.MULTILINE | re.DOTALL):
         (project / name).write_text(text)
     sources = {"src/Vault.sol": {"content": (project / "src/Vault.sol").read_text()}}
