@@ -7,13 +7,15 @@ const { WRITES } = require('../event-order.cjs');
 const { eventsOf } = require('./steps.cjs');
 
 const PREFIX = 'ganache:vm:tx:';
-const KINDS = ['before', 'step', 'console.log', 'after'];
+/** `message` is no event of ganache 7. It carries the `beforeMessage` of ganache 6's VM. */
+const KINDS = ['before', 'message', 'step', 'console.log', 'after'];
 /** EIP-1193's code after `disconnect`, when no listener expects further events. */
 const DISCONNECTED = 4900;
 
 class VmEvents {
   #emitter;
   #call;
+  #hasBufferStack;
   /** @type {{heads?: string, transactions?: string}} */
   #subscriptions = {};
   /** @type {Set<string>} The hashes of the transactions that are not mined yet. */
@@ -26,8 +28,10 @@ class VmEvents {
   /**
    * @param {import('node:events').EventEmitter} emitter
    * @param {import('./steps.cjs').Call} call
+   * @param {boolean} hasBufferStack
    */
-  constructor(emitter, call) {
+  constructor(emitter, call, hasBufferStack) {
+    this.#hasBufferStack = hasBufferStack;
     this.#emitter = emitter;
     this.#call = call;
     const onChange = (/** @type {string | symbol} */ name) => {
@@ -130,7 +134,7 @@ class VmEvents {
 
   /** @type {(trace: import('./steps.cjs').Execution['trace'], stateBlock: unknown) => Promise<void>} */
   async #emit(trace, stateBlock) {
-    const inner = await eventsOf({ call: this.#call, trace, stateBlock }, this.#wants);
+    const inner = await eventsOf({ call: this.#call, trace, stateBlock, hasBufferStack: this.#hasBufferStack }, this.#wants);
     const context = {};
     this.#emitter.emit(`${PREFIX}before`, { context });
     for (const [kind, fields] of inner) this.#emitter.emit(PREFIX + kind, { context, ...fields });

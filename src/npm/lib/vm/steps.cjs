@@ -11,6 +11,7 @@
  * @property {Call} call
  * @property {(options: object) => Promise<any>} trace
  * @property {unknown} stateBlock the block on whose state the execution's block begins
+ * @property {boolean} hasBufferStack
  */
 
 const CONSOLE_ADDRESS = '0x000000000000000000636f6e736f6c652e6c6f67';
@@ -52,6 +53,9 @@ async function consoleEvents(call, frame) {
   return consoleArguments ? [['console.log', { logs: consoleArguments.map(consoleValue) }]] : [];
 }
 
+/** @type {(frame: Frame) => VmEvent} */
+const messageEvent = ({ type, to, input }) => ['message', { to: to && !type.startsWith('CREATE') ? bytesOf(to) : undefined, data: bytesOf(input) }];
+
 /** Returns the fields that all steps of a frame share, and the frames that it starts. */
 async function enter(/** @type {Execution} */ { call, stateBlock }, /** @type {Frame} */ frame) {
   // The trace lacks the address of a creation that has failed.
@@ -62,18 +66,31 @@ async function enter(/** @type {Execution} */ { call, stateBlock }, /** @type {F
   return { shared: { account, address: bytesOf(address), codeAddress: bytesOf(codeAddress) }, children: (frame.calls ?? []).values() };
 }
 
+/** Returns a function that converts the words of stacks. It remembers them, because most stay for many steps. */
+function wordReader(/** @type {boolean} */ hasBufferStack) {
+  const known = new Map();
+  return (/** @type {string} */ word) => {
+    if (!known.has(word)) {
+      const number = BigInt(`0x${digitsOf(word)}`);
+      const digits = number.toString(16);
+      known.set(word, hasBufferStack ? bytesOf(digits.length % 2 ? `0${digits}` : digits) : number);
+    }
+    return known.get(word);
+  };
+}
+
 /** Converts an entry of an opcode trace, in geth's or in ganache's form. */
-function stepFields(/** @type {any} */ { op, pc, gas, gasCost, refund = 0, memory, stack }) {
+function stepFields(/** @type {any} */ { op, pc, gas, gasCost, refund = 0 }, /** @type {Buffer} */ memory, /** @type {unknown[]} */ stack) {
   const name = op === 'KECCAK256' ? 'SHA3' : op;
   return {
     gasLeft: BigInt(gas),
     gasRefund: BigInt(refund),
-    memory: Buffer.from((memory ?? []).map(digitsOf).join(''), 'hex'),
-    memoryWordCount: BigInt(memory?.length ?? 0),
+    memory,
+    memoryWordCount: BigInt(memory.length / 32),
     opcode: { name, fee: CONSTANT_FEES.find(([names]) => names.test(name))?.[1] ?? Number(gasCost) },
     pc: BigInt(pc),
     returnStack: [],
-    stack: stack.map((/** @type {string} */ word) => BigInt(`0x${digitsOf(word)}`)),
+    stack,
   };
 }
 
@@ -84,21 +101,26 @@ function stepFields(/** @type {any} */ { op, pc, gas, gasCost, refund = 0, memor
  * @returns {Promise<VmEvent[]>}
  */
 async function eventsOf(execution, wants) {
-  if (!wants('step') && !wants('console.log')) return [];
+  if (!['step', 'console.log', 'message'].some(wants)) return [];
   const root = await execution.trace({ tracer: 'callTracer' });
+  if (wants('message')) return withDescendants(root).filter(({ type }) => STARTS_FRAME.test(type)).map(messageEvent);
   if (!wants('step')) return (await Promise.all(withDescendants(root).map((frame) => consoleEvents(execution.call, frame)))).flat();
-  const { structLogs } = await execution.trace({ enableMemory: true, disableStorage: true });
+  const { structLogs } = await execution.trace({ enableMemory: true, onlyChangedMemory: true, disableStorage: true });
   /** @type {VmEvent[]} */
   const events = [];
   const frames = [];
+  const readWord = wordReader(execution.hasBufferStack);
   let nextFrame = root;
+  let memory = Buffer.alloc(0);
   for (const [index, entry] of structLogs.entries()) {
     // In ganache, the step of an SSTORE already includes its refund.
     if (entry.op === 'SSTORE' && structLogs[index + 1]?.depth === entry.depth) entry.refund = structLogs[index + 1].refund;
     const depth = entry.depth - structLogs[0].depth;
     if (depth === frames.length) frames.push(await enter(execution, nextFrame));
     frames.length = depth + 1;
-    events.push(['step', { data: { ...frames[depth].shared, depth: BigInt(depth), ...stepFields(entry) } }]);
+    if (entry.memory) memory = Buffer.from(entry.memory.join('').replaceAll('0x', ''), 'hex');
+    const data = Object.assign(stepFields(entry, memory, entry.stack.map(readWord)), frames[depth].shared, { depth: BigInt(depth) });
+    events.push(['step', { data }]);
     if (!STARTS_FRAME.test(entry.op)) continue;
     nextFrame = frames[depth].children.next().value;
     events.push(...(await consoleEvents(execution.call, nextFrame)));
