@@ -45,14 +45,15 @@ exempt_javascript() {
 }
 
 # tsc also reports on the files that these import, which may be exempt or libraries. Hardhat is an optional peer of the npm
-# package, and is not installed here.
+# package, and is not installed here. Nor is `praline-node` for the stand-ins, whose types tests/npm/ganache checks.
 types() {
     npm_tools || return 1
     local report
     report=$(tsc --noEmit --allowJs --checkJs --strict --pretty false --target es2023 --module nodenext \
         --typeRoots scripts/lint/node_modules/@types --types node "$@") && return 0
     [[ $report == *"error TS"* ]] && ! grep 'error TS' <<<"$report" |
-        grep -vE "^[^(]*node_modules/|\.d\.m?ts\(.*Cannot find module 'hardhat/" | grep -vFf <(sed 's/$/(/' scripts/lint/exempt.txt)
+        grep -vE "^[^(]*node_modules/|\.d\.m?ts\(.*Cannot find module 'hardhat/|/stand-ins/.*Cannot find module 'praline-node" |
+        grep -vFf <(sed 's/$/(/' scripts/lint/exempt.txt)
 }
 
 shell() {

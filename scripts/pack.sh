@@ -51,25 +51,33 @@ binary=("$work"/praline*)
 strip "${binary[0]}" 2>/dev/null || true
 
 pack_npm() {
-    node scripts/npm/build.mjs --private "$1" "$(node -p 'process.platform + "-" + process.arch')=${binary[0]}" >/dev/null
+    local tarballs file
+    tarballs=$(node scripts/npm/build.mjs --private "$out" "$(node -p 'process.platform + "-" + process.arch')=${binary[0]}")
     commands+=$'\n  npm install --save-dev'
+    while IFS= read -r file; do
+        file=${file//\\//}
+        case ${file##*/} in
+        praline-ganache-6-*) aliases+=$(printf '\n  "%s": "file:%s"' ganache-cli "$file" ganache-core "$file") ;;
+        praline-ganache-*) aliases+=$(printf '\n  "ganache": "file:%s"' "$file") ;;
+        *) commands+=$(printf ' %q' "$out/${file##*/}") ;;
+        esac
+    done <<<"$tarballs"
 }
 
 pack_python() {
-    PRALINE_BUILT=$work python3 -m pip wheel --quiet --disable-pip-version-check --no-deps --wheel-dir "$1" ./src/python
-    commands+=$'\n  pip install'
+    PRALINE_BUILT=$work python3 -m pip wheel --quiet --disable-pip-version-check --no-deps --wheel-dir "$work/python" ./src/python
+    local wheel=("$work"/python/*)
+    mv "${wheel[0]}" "$out"
+    commands+=$(printf '\n  pip install %q' "$out/${wheel[0]##*/}")
 }
 
-commands=
+commands='' aliases=''
 for kind in "${kinds[@]}"; do
     echo "Packing the $kind package" >&2
-    "pack_$kind" "$work/$kind"
-    for file in "$work/$kind"/*; do
-        mv "$file" "$out"
-        commands+=$(printf ' %q' "$out/${file##*/}")
-    done
+    "pack_$kind"
 done
 printf '\nTo install Praline, run this in your project:\n%s\n' "$commands"
+[[ -z $aliases ]] || printf '\nOr replace ganache with one of these lines in package.json:\n%s\n' "$aliases"
 if [[ $profile == dev && -z ${PRALINE_BUILT:-} ]]; then
     echo
     echo "This build is for trying Praline. For a fast one, run \`scripts/pack.sh --release\`."

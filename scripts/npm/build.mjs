@@ -1,14 +1,15 @@
-// Builds the npm packages as tarballs: `praline-node`, and `praline-node-<os>-<cpu>` for each given program.
+// Builds the npm packages as tarballs: `praline-node-<os>-<cpu>` for each given program, `praline-node`, and the stand-ins for ganache.
 //
 //   node scripts/npm/build.mjs OUT linux-x64=target/dist/praline [darwin-arm64=… win32-x64=…]
 //
 // Names of systems and processors are Node's (`process.platform`, `process.arch`). The version is that of Cargo.toml. The
-// last lines are the tarballs' paths; publish those of the platforms first. This script publishes nothing.
+// last lines are the tarballs' paths; publish them in that order. This script publishes nothing.
 // A `praline-simulator` and a `LICENSE-THIRD-PARTY` beside a program go into its package. scripts/package.sh provides both.
-// With `--private` before OUT, npm refuses to publish the packages. scripts/pack.sh uses that.
+// With `--private` before OUT, npm refuses to publish the packages, and the stand-ins depend on the files in OUT, because no
+// registry has them. scripts/pack.sh uses that.
 
 import { execFileSync } from 'node:child_process';
-import { chmodSync, cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
@@ -24,7 +25,7 @@ if (!out || programs.length === 0 || !programs.every((program) => /^\w+-\w+=./.t
   console.error(
     'usage: node scripts/npm/build.mjs OUT OS-CPU=PROGRAM…\n' +
       'for this machine: node scripts/npm/build.mjs packages ' +
-      `${process.platform}-${process.arch}=target/release/praline && npm i ./packages/*.tgz`,
+      `${process.platform}-${process.arch}=target/release/praline && npm i ./packages/praline-node-*.tgz`,
   );
   process.exit(2);
 }
@@ -86,23 +87,41 @@ function platformPackage(platform, arch, program) {
   return pack(folder);
 }
 
+/** Packs a folder of the repository, after `complete` has added to its manifest. */
+function sourcePackage(source, complete) {
+  const manifest = JSON.parse(readFileSync(join(source, 'package.json'), 'utf8'));
+  const folder = join(work, manifest.name);
+  cpSync(source, folder, { recursive: true, filter: (file) => !file.includes('node_modules') });
+  addLicenses(folder);
+  complete(manifest);
+  write(join(folder, 'package.json'), { ...manifest, version, repository, private: isPrivate || undefined });
+  return pack(folder);
+}
+
+function addPlatforms(manifest, names) {
+  for (const name of names) {
+    // yarn fails if its registry lacks an optional dependency, but does not look for an optional peer.
+    manifest[isPrivate ? 'peerDependencies' : 'optionalDependencies'][name] = version;
+    if (isPrivate) manifest.peerDependenciesMeta[name] = { optional: true };
+  }
+}
+
 try {
   mkdirSync(out, { recursive: true });
-  const folder = join(work, 'praline');
-  cpSync(join(root, 'src/npm'), folder, { recursive: true, filter: (source) => !source.includes('node_modules') });
-  addLicenses(folder);
-  const manifest = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
-  Object.assign(manifest, { version, repository, private: isPrivate || undefined });
-  const tarballs = [];
+  const tarballs = {};
   for (const entry of programs) {
     const [target, program] = [entry.slice(0, entry.indexOf('=')), entry.slice(entry.indexOf('=') + 1)];
     const [platform, arch] = target.split('-');
-    manifest.optionalDependencies[packageFor(platform, arch)] = version;
-    tarballs.push(platformPackage(platform, arch, program));
+    tarballs[packageFor(platform, arch)] = platformPackage(platform, arch, program);
   }
-  write(join(folder, 'package.json'), manifest);
-  tarballs.push(pack(folder));
-  for (const tarball of tarballs) console.log(tarball);
+  tarballs['praline-node'] = sourcePackage(join(root, 'src/npm'), (manifest) => addPlatforms(manifest, Object.keys(tarballs)));
+  const files = Object.entries(tarballs).map(([name, tarball]) => [name, `file:${tarball}`]);
+  const dependencies = isPrivate ? Object.fromEntries(files) : { 'praline-node': version };
+  const standIns = join(root, 'src/npm/stand-ins');
+  for (const name of readdirSync(standIns)) {
+    tarballs[name] = sourcePackage(join(standIns, name), (manifest) => Object.assign(manifest, { dependencies }));
+  }
+  for (const tarball of Object.values(tarballs)) console.log(tarball);
 } finally {
   rmSync(work, { recursive: true, force: true });
 }

@@ -2,7 +2,7 @@
 
 'use strict';
 
-const { Chain } = require('./lib/chain.cjs');
+const { privateProvider } = require('./lib/chain.cjs');
 const { chaos } = require('./lib/chaos.cjs');
 const { Cluster } = require('./lib/cluster.cjs');
 const { OptionError } = require('./lib/options.cjs');
@@ -14,11 +14,7 @@ function server(options) {
 }
 
 function provider(options) {
-  const chain = new Chain(options, { isPrivate: true });
-  const made = chain.makeProvider();
-  // As in ganache, the node starts at once; if that fails, the first request rejects.
-  chain.start().catch(() => {});
-  return made;
+  return privateProvider(options);
 }
 
 function cluster(options) {

@@ -51,7 +51,7 @@ test('the build of the packages names the whole command', async () => {
   const script = fileURLToPath(new URL('../../scripts/npm/build.mjs', import.meta.url));
   const { code, errors } = await start(process.execPath, [script]).ended;
   assert.equal(code, 2);
-  assert.match(errors, /build\.mjs packages \w+-\w+=target\/release\/praline && npm i \.\/packages\/\*\.tgz/);
+  assert.match(errors, /build\.mjs packages \w+-\w+=target\/release\/praline && npm i \.\/packages\/praline-node-\*\.tgz/);
 });
 
 test('`--detach` returns when the node answers, and the node stays', async () => {

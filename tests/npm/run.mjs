@@ -19,7 +19,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const here = fileURLToPath(new URL('.', import.meta.url));
@@ -38,7 +38,8 @@ spawnSync('strip', [join(built, 'praline'), join(built, 'simulator')], { stdio: 
 
 const packages = join(folder, 'packages');
 execFileSync(join(root, 'scripts/package.sh'), [packages], { stdio: 'inherit', env: { ...process.env, PRALINE_BUILT: built } });
-const tarballs = readFileSync(join(packages, 'npm-tarballs.txt'), 'utf8').trim().split('\n');
+// The stand-ins for ganache have their tests in `ganache/`.
+const tarballs = readFileSync(join(packages, 'npm-tarballs.txt'), 'utf8').trim().split('\n').filter((file) => !basename(file).startsWith('praline-ganache'));
 
 const project = join(folder, 'project');
 mkdirSync(project);

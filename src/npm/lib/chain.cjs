@@ -75,7 +75,9 @@ async function applyAfterStart(address, accounts, { local: { coinbase, dbPath },
 }
 
 class Chain {
-  constructor(options, { isPrivate = false } = {}) {
+  constructor(options, { isPrivate = false, habits = {} } = {}) {
+    /** The provider's settings in which the versions of ganache differ. */
+    this.habits = habits;
     this.read = readOptions(options, { defaults: defaultsBeside });
     if (this.read.flat.has('cluster.nodes')) throw new Error('praline: `cluster.nodes` is for `cluster(options)`');
     this.path = isPrivate ? privatePath(this.read.flags) : '';
@@ -148,6 +150,7 @@ class Chain {
       options: () => this.options(),
       initialAccounts: () => this.accounts(),
       isLikeGanache: isLikeGanache(this.read.flags),
+      ...this.habits,
     });
   }
 
@@ -166,4 +169,13 @@ class Chain {
   }
 }
 
-module.exports = { Chain, applyAfterStart, forkProvider, initialAccounts, nested, writeAccountKeys };
+/** Starts a node for this program only, and returns its provider. */
+function privateProvider(options, habits) {
+  const chain = new Chain(options, { isPrivate: true, habits });
+  const made = chain.makeProvider();
+  // As in ganache, the node starts at once; if that fails, the first request rejects.
+  chain.start().catch(() => {});
+  return made;
+}
+
+module.exports = { Chain, applyAfterStart, forkProvider, initialAccounts, nested, privateProvider, writeAccountKeys };

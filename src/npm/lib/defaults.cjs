@@ -25,13 +25,13 @@ function flagValue(flags, names) {
  * Returns whether the node is to behave as ganache. `--like` with another name brings that node's defaults.
  * @param {string[]} flags
  */
-const isGanache = (flags) => (flagValue(flags, ['--like']) ?? 'ganache') === 'ganache';
+const isGanache = (flags) => flagValue(flags, ['--like']) === undefined || isLikeGanache(flags);
 
 /**
- * Returns whether the flags ask for all of ganache's habits.
+ * Returns whether the flags ask for all the habits of ganache 6 or 7.
  * @param {string[]} flags
  */
-const isLikeGanache = (flags) => flagValue(flags, ['--like']) === 'ganache';
+const isLikeGanache = (flags) => /^ganache(-6)?$/.test(flagValue(flags, ['--like']) ?? '');
 
 /** The options and the flags with which a chain continues an earlier one. */
 const WITH_HISTORY = /^(database\.dbPath|fork\.(url|provider)|state\.(file|load)|chain\.genesis|-f$|--(fork|rpc-url|state|load-state|init|genesis|import))/;
@@ -44,8 +44,10 @@ const hasHistory = (/** @type {string[]} */ words) => words.some((word) => WITH_
  * @returns {Record<string, string | number>}
  */
 function defaultsBeside(flags, options) {
+  // The node has ganache 6's defaults, but `getInitialAccounts` needs the balance too.
+  const isSix = flagValue(flags, ['--like']) === 'ganache-6';
   const left = GANACHE_DEFAULTS.filter((entry) => isGanache(flags) && flagValue(flags, entry.flags) === undefined);
-  const defaults = Object.fromEntries(left.map(({ option, value }) => [option, value]));
+  const defaults = isSix ? { 'wallet.defaultBalance': 100 } : Object.fromEntries(left.map(({ option, value }) => [option, value]));
   // The command adds these two by itself, but not beside a config file.
   const isNew = isLikeGanache(flags) && !hasHistory([...flags, ...options.keys()]);
   return isNew ? { ...defaults, 'chain.networkId': Date.now(), 'miner.difficulty': 1 } : defaults;

@@ -124,7 +124,7 @@ const CONVERSIONS = {
   report,
   seconds: secondsInMs,
   string: (value) => String(value),
-  switch: (value, option) => boolean(value, option) || undefined,
+  switch: boolean,
   text,
   time: unixSeconds,
   word: (value, option, { words }) => oneOf(...words)(value, option),
@@ -278,8 +278,10 @@ function readOptions(options, { defaults = () => ({}), isCluster = false } = {})
     local[name] = value;
     if (!entry.keys && !entry.argument) continue;
     const converted = entry.words?.includes(value) ? value : CONVERSIONS[entry.type](value, option, entry);
+    // ganache 6 has this switch on by default, so the node must also learn that it is off.
+    const isUnset = converted === undefined || (converted === false && option !== 'chain.vmErrorsOnRPCResponse');
     // A named block decides over a number of confirmations.
-    if (converted === undefined || converted === false || (entry.type === 'depth' && config.fork?.block)) continue;
+    if (isUnset || (entry.type === 'depth' && config.fork?.block)) continue;
     if (entry.argument) flags.push(entry.argument, converted);
     for (const key of entry.keys ?? []) if (isFork || group === 'fork' || !key.startsWith('fork.')) setKey(config, key, converted);
   }

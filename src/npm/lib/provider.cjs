@@ -8,7 +8,7 @@
 
 const WebSocket = require('ws');
 const { Emitter } = require('./emitter.cjs');
-const { EventOrder } = require('./event-order.cjs');
+const { EventOrder, WRITES } = require('./event-order.cjs');
 const { OptionError } = require('./options.cjs');
 const { VmEvents } = require('./vm/events.cjs');
 
@@ -97,16 +97,18 @@ class Provider extends Emitter {
    * @param options the result of `getOptions`
    * @param initialAccounts the result of `getInitialAccounts`
    * @param delaysEvents whether an event follows the response to its write, as in ganache
-   * @param isLikeGanache whether errors also have ganache's name
+   * @param isLikeGanache whether errors have ganache's names, and writes take effect in the order of the calls
+   * @param hasBufferStack whether the stack of a step has buffers, as in ganache's older versions
    */
-  constructor({ start, stop, options, initialAccounts, delaysEvents = true, isLikeGanache = false }) {
+  constructor({ start, stop, options, initialAccounts, delaysEvents = true, isLikeGanache = false, hasBufferStack = false }) {
     super();
     Object.assign(this, { _start: start, _stop: stop, _options: options, _initialAccounts: initialAccounts });
     this._connection = undefined;
     this._isClosed = false;
     this._order = delaysEvents ? new EventOrder() : undefined;
     this._isLikeGanache = isLikeGanache;
-    this._vmEvents = new VmEvents(this, (method, ...params) => this._perform(method, params));
+    this._vmEvents = new VmEvents(this, (method, ...params) => this._perform(method, params), hasBufferStack);
+    this._lastWrite = Promise.resolve();
     // Programs wait for `connect` before their first request, which reports a failed start.
     this.on('newListener', (name) => name === 'connect' && !this._isClosed && this._connect().catch(() => {}));
   }
@@ -159,9 +161,14 @@ class Provider extends Emitter {
     return connection;
   }
 
-  _error(fields) {
+  _error(fields, method) {
     const error = new ProviderRpcError(fields);
-    return this._isLikeGanache ? Object.assign(error, { name: 'Error' }) : error;
+    if (!this._isLikeGanache) return error;
+    const isExecution = /^(Multiple )?VM Exception/.test(error.message);
+    error.name = isExecution ? (method === 'eth_call' ? 'CallError' : 'RuntimeError') : 'Error';
+    // Truffle looks for the name in the stack.
+    Error.captureStackTrace(error, this._error);
+    return error;
   }
 
   _receive(message) {
@@ -179,15 +186,22 @@ class Provider extends Emitter {
     if (args === null || typeof args !== 'object' || typeof args.method !== 'string') {
       throw new ProviderRpcError({ code: -32602, message: '`request` takes {method, params}' });
     }
-    const params = args.params ?? [];
-    const result = this._vmEvents.around(args.method, params, () => this._perform(args.method, params));
-    return this._order?.inOrder(args.method, result) ?? result;
+    const [method, params] = [args.method, args.params ?? []];
+    const run = () => {
+      const result = this._vmEvents.around(method, params, () => this._perform(method, params));
+      return this._order?.inOrder(method, result) ?? result;
+    };
+    if (!this._isLikeGanache || !WRITES.test(method)) return run();
+    // The node runs the requests of a connection concurrently, so a write could overtake an earlier one.
+    const result = this._lastWrite.then(run);
+    this._lastWrite = result.catch(() => {});
+    return result;
   }
 
   async _perform(method, params) {
     const connection = await this._connect();
     const response = await connection.exchange(method, params);
-    if (response.error) throw this._error(response.error);
+    if (response.error) throw this._error(response.error, method);
     return response.result;
   }
 
@@ -340,4 +354,4 @@ class Provider extends Emitter {
   }
 }
 
-module.exports = { DISCONNECTED, Provider, ProviderRpcError };
+module.exports = { DISCONNECTED, Provider, ProviderRpcError, toParameter };

@@ -1,4 +1,4 @@
-// Forwards a second port to a node that runs already.
+// Forwards a second port to a node. Clients that connect while the node starts wait for it.
 //
 // The node gives programs of its machine more rights than others, and all forwarded connections come from its machine. So only
 // those of loopback addresses are piped. Requests of other addresses get `X-Forwarded-For`, as behind any proxy.
@@ -73,20 +73,28 @@ function proxy(to) {
 /**
  * Listens at `port` of `host`, and forwards to the node.
  *
- * @param {string} address the node's, `127.0.0.1:8545`
+ * @param {Promise<string>} started the node's address, `127.0.0.1:8545`
  * @param {number} port
  * @param {string} host
  */
-async function relay(address, port, host) {
-  const to = { host: address.split(':')[0], port: Number(address.split(':')[1]) };
-  const forOthers = proxy(to);
+async function relay(started, port, host) {
+  const target = started.then(
+    (address) => {
+      const to = { host: address.split(':')[0], port: Number(address.split(':')[1]) };
+      return { to, forOthers: proxy(to) };
+    },
+    () => undefined,
+  );
   /** @type {Set<net.Socket>} */
   const clients = new Set();
-  const server = net.createServer((client) => {
+  const server = net.createServer({ noDelay: true }, async (client) => {
     clients.add(client.on('close', () => clients.delete(client)));
+    client.on('error', () => {});
+    const node = await target;
+    if (!node || client.destroyed) return void client.destroy();
     const { remoteAddress = '', remoteFamily } = client;
-    if (LOOPBACK.check(remoteAddress, remoteFamily === 'IPv6' ? 'ipv6' : 'ipv4')) join(client, net.connect(to));
-    else forOthers.emit('connection', client);
+    if (LOOPBACK.check(remoteAddress, remoteFamily === 'IPv6' ? 'ipv6' : 'ipv4')) join(client, net.connect({ ...node.to, noDelay: true }));
+    else node.forOthers.emit('connection', client);
   });
   await once(server.listen(port, host), 'listening');
   const stop = () => {

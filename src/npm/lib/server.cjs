@@ -1,5 +1,5 @@
-// `server(options)`: implements ganache's server. `listen` starts the node. If `provider` has started it before, `listen`
-// forwards connections from the requested port.
+// `server(options)`: implements ganache's server. `listen` starts the node. If `provider` has started it before, or if the port
+// must be open at once, `listen` forwards connections from the requested port.
 
 'use strict';
 
@@ -32,10 +32,13 @@ class Server extends Emitter {
   #address;
   #relay;
   #closing;
+  #bindsAtOnce;
 
-  constructor(options) {
+  /** With `bindsAtOnce`, clients need not wait for `listen`, but get no answer while this program blocks, as in ganache. */
+  constructor(options, { bindsAtOnce = false, habits = {} } = {}) {
     super();
-    this.#chain = new Chain(options);
+    this.#bindsAtOnce = bindsAtOnce;
+    this.#chain = new Chain(options, { habits });
     this.status = ServerStatus.ready;
     this.provider = this.#chain.makeProvider();
   }
@@ -60,9 +63,10 @@ class Server extends Emitter {
     this.status = ServerStatus.opening;
     this.#chain.keepsRunning = true;
     try {
-      if (this.#chain.ready) {
-        this.#relay = await relay(await this.#chain.start(), number, host);
-        this.#address = this.#relay.address;
+      if (this.#chain.ready || this.#bindsAtOnce) {
+        this.#relay = relay(this.#chain.start(), number, host);
+        this.#address = (await this.#relay).address;
+        await this.#chain.start();
       } else {
         const address = await this.#chain.start({ port: number, host });
         const split = address.lastIndexOf(':');
@@ -71,11 +75,11 @@ class Server extends Emitter {
       }
     } catch (error) {
       this.status = ServerStatus.closed;
-      await this.#chain.stop();
+      await this.#stop();
       if (error.code === 'EADDRINUSE') error.message = `listen EADDRINUSE: address already in use ${host}:${number}.`;
       throw error;
     }
-    this.status = ServerStatus.open;
+    if (!this.#closing) this.status = ServerStatus.open;
     this.emit('open');
   }
 
@@ -97,11 +101,17 @@ class Server extends Emitter {
     return this.#closing;
   }
 
+  async #stop() {
+    await (await this.#relay?.catch(() => undefined))?.stop();
+    await this.#chain.stop();
+  }
+
   async #close() {
     this.status = ServerStatus.closing;
+    // Stopping a node that is still starting would fail a `listen` that nobody awaits.
+    if (this.#bindsAtOnce) await this.#chain.ready?.catch(() => {});
     await this.provider.disconnect();
-    await this.#relay?.stop();
-    await this.#chain.stop();
+    await this.#stop();
     this.status = ServerStatus.closed;
     this.emit('close');
   }

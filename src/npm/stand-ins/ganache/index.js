@@ -1,0 +1,3 @@
+// Node finds the named exports for ES modules through this form.
+
+module.exports = require('praline-node/lib/ganache/api7.cjs');
