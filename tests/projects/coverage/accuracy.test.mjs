@@ -16,7 +16,7 @@ import { compile, publicationOf, sourcesOf } from './build.mjs';
 import { callsOf, contractsOf } from './calls.mjs';
 import { originsOf, verdictOf } from './failures.mjs';
 import { idsOf, withMarkers } from './markers.mjs';
-import { add, describe, emptyScore, hitsOf, percentages } from './score.mjs';
+import { FALSELY_COVERED_MAX, add, describe, emptyScore, hitsOf, percentages } from './score.mjs';
 import { setOf } from './sets.mjs';
 
 /** @typedef {import('./calls.mjs').Call} Call */
@@ -27,9 +27,8 @@ const sets = (env.PRALINE_COVERAGE_SETS ?? 'tokens,uniswap,drawn-1,merged,flow-4
 const builds = (env.PRALINE_COVERAGE_BUILDS ?? 'plain,optimizer').split(',');
 const [seed, rounds] = [env.PRALINE_COVERAGE_SEED ?? '1', Number(env.PRALINE_COVERAGE_ROUNDS ?? 2)];
 
-/** In percent: the judged statements of all, and those wrongly shown as covered of the judged. */
+/** In percent: the judged statements of all. */
 const JUDGED_MIN = { plain: 97, optimizer: 97, viaIR: 80 };
-const FALSELY_COVERED_MAX = 0.5;
 const FAILURES_PER_ROUND_MIN = 50;
 const NAMES = { plain: 'without the optimizer', optimizer: 'with the optimizer', viaIR: 'with viaIR' };
 const GAS = 100_000_000;

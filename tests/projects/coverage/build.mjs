@@ -44,6 +44,18 @@ async function run(/** @type {string} */ solc, /** @type {string} */ input) {
   return output;
 }
 
+/** Returns the parsed JSON text that `produce` makes. It stays on disk for the next run with this key. */
+export async function cached(/** @type {string} */ key, /** @type {() => Promise<string>} */ produce) {
+  const directory = join(tmpdir(), 'praline-coverage-builds');
+  const file = join(directory, `${createHash('sha256').update(key).digest('hex')}.json`);
+  if (!existsSync(file)) {
+    mkdirSync(directory, { recursive: true });
+    writeFileSync(`${file}.${process.pid}`, await produce());
+    renameSync(`${file}.${process.pid}`, file);
+  }
+  return JSON.parse(readFileSync(file, 'utf8'));
+}
+
 /**
  * Returns the output of a compiler beside a file, with the code of its contracts; without `settings`, the syntax trees. It is cached.
  *
@@ -59,14 +71,7 @@ export async function compile({ file, solc: name, created }, sources, settings) 
   const outputSelection = settings ? Object.fromEntries(wanted) : { '*': { '': ['ast'] } };
   const texts = Object.fromEntries(Object.entries(sources).map(([path, content]) => [path, { content }]));
   const input = JSON.stringify({ language: 'Solidity', sources: texts, settings: { ...settings, outputSelection } });
-  const directory = join(tmpdir(), 'praline-coverage-builds');
-  const cached = join(directory, `${createHash('sha256').update(version + input).digest('hex')}.json`);
-  if (!existsSync(cached)) {
-    mkdirSync(directory, { recursive: true });
-    writeFileSync(`${cached}.${process.pid}`, await run(solc, input));
-    renameSync(`${cached}.${process.pid}`, cached);
-  }
-  const output = JSON.parse(readFileSync(cached, 'utf8'));
+  const output = await cached(version + input, () => run(solc, input));
   const errors = (output.errors ?? []).filter(({ severity }) => severity === 'error');
   if (errors.length > 0) throw new Error(errors.map(({ formattedMessage }) => formattedMessage).join('\n'));
   return output;

@@ -2,6 +2,9 @@
 
 /** @typedef {{all: number, judged: number, ran: number, falselyCovered: number, missed: number, exact: number, covered: number}} Score */
 
+/** In percent: the statements that may be wrongly shown as covered. */
+export const FALSELY_COVERED_MAX = 0.5;
+
 /** Returns an empty score. */
 export const emptyScore = () => ({ all: 0, judged: 0, ran: 0, falselyCovered: 0, missed: 0, exact: 0, covered: 0 });
 

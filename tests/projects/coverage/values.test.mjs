@@ -1,118 +1,179 @@
-// Compares the arguments and results in `debug_callTree` with those of a build that logs them on anvil. It reads the
-// variables of accuracy.test.mjs.
+// Compares everything that `debug_callTree` states with what a build that logs does on anvil. It
+// reads the variables of accuracy.test.mjs. `PRALINE_COVERAGE_SHOW` prints each wrong fact, and if
+// it names kinds of facts, such as `locals,marks`, also those of them that are not shown.
 
 import assert from 'node:assert/strict';
 import { basename } from 'node:path';
 import { test } from 'node:test';
-import { rpc } from '../../clients/lib/nodes.mjs';
-import { foundry, start } from '../../clients/lib/serve.mjs';
 import { startNode, temporary } from '../node.mjs';
 import { compile, publicationOf, sourcesOf } from './build.mjs';
 import { callsOf, contractsOf } from './calls.mjs';
-import { loggedCalls, withLogs } from './logged.mjs';
+import { faultsIn } from './facts.mjs';
+import { withLogs } from './logged.mjs';
+import { FLAGS, recordingOf, sendAll } from './recording.mjs';
+import { factsOfTrees } from './rows.mjs';
+import { FALSELY_COVERED_MAX } from './score.mjs';
 import { setOf } from './sets.mjs';
 
 const { env } = process;
-const sets = (env.PRALINE_COVERAGE_SETS ?? 'tokens,drawn-1,flow-4,flow-5,flow-30').split(',');
+const sets = (
+  env.PRALINE_COVERAGE_SETS ?? 'tokens,misleading,variables-5,variables-23,flow-4,flow-5,flow-30'
+).split(',');
 const builds = (env.PRALINE_COVERAGE_BUILDS ?? 'plain,optimizer').split(',');
-const GAS = 100_000_000;
-const FLAGS = ['--hardfork', 'prague', '--disable-code-size-limit', '--gas-limit', `${GAS}`, '--timestamp', '1700000000'];
-/** The percentage of value-type arguments that must be shown. */
-const SHOWN_MIN = { plain: 90, optimizer: 90, viaIR: 0 };
+const seed = env.PRALINE_COVERAGE_SEED ?? '1';
 
-/** Sends the set's calls, and returns what `inspect` finds for each. */
-async function run(node, contracts, set, inspect, edit = (request) => request) {
-  await node.call('anvil_setBlockTimestampInterval', 1);
-  const found = [];
-  for (const { from, to, data, value } of callsOf(contracts, { seed: env.PRALINE_COVERAGE_SEED ?? '1', round: 0, count: Math.max(set.calls, 40) })) {
-    const receipt = await node.call('eth_sendTransactionSync', edit({ from, to, data, value, gas: `0x${GAS.toString(16)}` }));
-    found.push(await inspect(receipt.transactionHash));
-  }
-  return found;
+/** For each kind of fact, the percentage that must be shown in each of the builds. */
+const BUILDS = ['plain', 'optimizer', 'viaIR'];
+const SHOWN_MIN = {
+  frames: [90, 90, 90],
+  names: [95, 60, 25],
+  arguments: [90, 90, 10],
+  results: [90, 80, 0],
+  compounds: [90, 80, 0],
+  types: [0, 0, 0],
+  enums: [50, 50, 0],
+  marks: [90, 80, 50],
+  lines: [90, 70, 25],
+  'failed lines': [80, 50, 25],
+  rounds: [80, 0, 0],
+  'marks of rounds': [90, 0, 0],
+  'round indexes': [0, 0, 0],
+  locals: [90, 0, 0],
+  'compound locals': [80, 0, 0],
+  'locals of assembly': [50, 0, 0],
+};
+/** These may be wrong as often as coverage. No other fact may ever be wrong. */
+const POSITIONS = ['marks', 'marks of rounds', 'lines', 'failed lines'];
+/** Fewer facts of a kind say nothing about the share that is shown. */
+const SAMPLE_MIN = 20;
+
+const isIntolerable = ({ kind, fault }) => fault && !POSITIONS.includes(kind);
+
+/** Returns a text for each source line and kind among some facts, the most frequent first. */
+function describe(facts) {
+  const groups = Map.groupBy(
+    facts,
+    ({ set, kind, path, line }) => `${kind} at ${path}:${line} of ${set}`,
+  );
+  return [...groups]
+    .sort(([, a], [, b]) => b.length - a.length)
+    .map(([place, group]) => {
+      const [{ transaction, fault = 'is not shown', source }] = group;
+      return `${place}, ${group.length} times, first in transaction ${transaction}: ${fault}\n    | ${source}`;
+    });
 }
 
-async function logsOnAnvil(contracts, set, functions, edit) {
-  const program = start(foundry('anvil'), ['--port', '0', ...FLAGS]);
-  await program.until(/Listening on \S+\n/g);
-  const anvil = { call: (method, ...params) => rpc(`http://${/Listening on (\S+)/.exec(program.output)[1]}`, method, params) };
-  // A delegation makes logging cost more in the varied run, which reveals the values that measure gas.
-  await anvil.call('anvil_setCode', `0x${'c0ffef'.padStart(40, '0')}`, `0xef0100${'12'.repeat(20)}`);
-  const inspect = async (hash) => loggedCalls(await anvil.call('debug_traceTransaction', hash, { tracer: 'callTracer' }), functions);
-  return run(anvil, contracts, set, inspect, edit).finally(() => program.stop());
+function scoresOf(facts) {
+  const groups = Map.groupBy(facts, ({ kind }) => kind);
+  return Object.keys(SHOWN_MIN)
+    .filter((kind) => groups.has(kind))
+    .map((kind) => {
+      const all = groups.get(kind);
+      const [shown, wrong] = [
+        all.filter(({ isShown }) => isShown).length,
+        all.filter(({ fault }) => fault),
+      ];
+      const share = (100 * shown) / all.length;
+      const text = `${kind}: ${wrong.length} wrong, ${shown} of ${all.length} shown (${share.toFixed(1)} %)`;
+      return { kind, count: all.length, shown, share, wrong, text };
+    });
 }
 
-/** Some values follow from the code itself or from the gas, such as an address of CREATE2. A second run with other code and gas finds them. */
-async function truthOf(contracts, set, functions) {
-  const varied = (request) => ({ ...request, data: request.data.replaceAll('62c0ffee', '62c0ffef'), gas: `0x${(GAS - 77_777).toString(16)}` });
-  const [first, second] = [await logsOnAnvil(contracts, set, functions), await logsOnAnvil(contracts, set, functions, varied)];
-  assert.ok(second.flat().length > first.flat().length / 2, 'the varied run has logged its calls');
-  return first.map((calls, transaction) => calls.map((call, index) => {
-    const stable = (key) => call[key].map((word, at) => (word === second[transaction][index]?.[key][at] ? word : null));
-    return { ...call, arguments: stable('arguments'), results: stable('results') };
-  }));
+function assertFloors(t, facts, build) {
+  const scores = scoresOf(facts);
+  for (const { text } of scores.filter(({ shown }) => shown > 0)) t.diagnostic(text);
+  const complaints = scores.flatMap(({ kind, count, shown, share, wrong, text }) => {
+    const most = POSITIONS.includes(kind) ? (FALSELY_COVERED_MAX * shown) / 100 : 0;
+    const least = count < SAMPLE_MIN ? 0 : SHOWN_MIN[kind][BUILDS.indexOf(build)];
+    const missing = facts.filter((one) => one.kind === kind && !one.isShown);
+    return [
+      ...(wrong.length > most ? [text, ...describe(wrong).slice(0, 5)] : []),
+      ...(share < least ? [`${text}, below ${least} %`, ...describe(missing).slice(0, 3)] : []),
+    ];
+  });
+  assert.ok(complaints.length === 0, complaints.join('\n'));
 }
 
-/** Returns whether a shown value is what a word means in the type that the compiler has given it. */
-function isRight({ value, type: shownType }, word, type) {
-  if (value === undefined || word === null) return true;
-  if (word === undefined) return false;
-  const elementary = /^(uint|int|bytes|bool|address)(\d*)\b/;
-  const [, base, size] = elementary.exec(type) ?? elementary.exec(shownType);
-  const meaning = {
-    uint: () => BigInt.asUintN(Number(size), word),
-    int: () => BigInt.asIntN(Number(size), word),
-    bytes: () => word >> BigInt(256 - 8 * size),
-    bool: () => BigInt(word > 0n),
-    address: () => BigInt.asUintN(160, word),
-  };
-  return BigInt(value) === meaning[base]();
-}
-
-const fits = (row, call) => row.function === call.name
-  && row.arguments.every((slot, at) => isRight(slot, call.arguments[at], call.argumentTypes[at]))
-  && row.results.every((slot, at) => isRight(slot, call.results[at], call.resultTypes[at]));
-
-function judge(trees, truth) {
-  const [wrong, counts] = [[], { calls: 0, values: 0, shown: 0, results: 0 }];
-  for (const [transaction, rows] of trees.entries()) {
-    // Each logged call confirms one row. With `viaIR`, operands are evaluated in another order.
-    const unused = new Set(truth[transaction]);
-    for (const row of rows.filter(({ kind }) => kind === 'function')) {
-      const [shown, results] = [row.arguments, row.results].map((slots) => slots.filter(({ unknown }) => !unknown).length);
-      counts.calls += 1;
-      counts.values += row.arguments.filter(({ unknown }) => !unknown?.includes('refers to')).length;
-      counts.shown += shown;
-      counts.results += results;
-      if (shown + results > 0 && row.function !== 'constructor' && !unused.delete([...unused].find((call) => fits(row, call)))) {
-        const namesakes = truth[transaction].filter((call) => call.name === row.function);
-        wrong.push(`${transaction}: ${row.text}, logged: ${namesakes.slice(0, 3).map((call) => `(${call.arguments}) ${call.results}`).join('; ')}`);
-      }
-    }
-  }
-  return { wrong, counts };
-}
+/** A small set has too few facts for percentages, so those of all are added up for each build. */
+const pooled = new Map();
 
 for (const name of sets) {
-  test(`${name}: the call tree shows no wrong value`, async (t) => {
+  test(`the call trees of ${name} agree with the logs`, async (t) => {
     const set = setOf(name);
-    const sources = Object.fromEntries(Object.entries(set.sources ?? sourcesOf(set.file)).map(([path, text]) => [path, set.edit(text)]));
-    const contractsIn = (output) => contractsOf(output, basename(set.file), sources[basename(set.file)]);
-    const { logged, functions } = withLogs(sources, await compile(set, sources));
-    const truthFor = async (settings) => truthOf(contractsIn(await compile(set, logged, settings)), set, functions);
-    const truth = await truthFor(set.builds.plain ?? set.builds.optimizer);
-    for (const build of Object.keys(set.builds).filter((one) => set.isSmall || builds.includes(one))) {
+    const main = basename(set.file);
+    const sources = Object.fromEntries(
+      Object.entries(set.sources ?? sourcesOf(set.file)).map(([path, text]) => [
+        path,
+        set.edit(text),
+      ]),
+    );
+    const lines = new Map(Object.entries(sources).map(([path, text]) => [path, text.split('\n')]));
+    const callsTo = (output) =>
+      callsOf(contractsOf(output, main, sources[main]), {
+        seed,
+        round: 0,
+        count: Math.max(set.calls, 24),
+      });
+    const { logged, sites } = withLogs(sources, await compile(set, sources));
+    const recordWith = async (settings) =>
+      recordingOf(callsTo(await compile(set, logged, settings)), sites);
+    const recording = await recordWith(set.builds.plain ?? set.builds.optimizer);
+
+    for (const build of Object.keys(set.builds).filter(
+      (one) => set.isSmall || builds.includes(one),
+    )) {
       await t.test(build, async (inner) => {
         const output = await compile(set, sources, set.builds[build]);
-        const node = await startNode(inner, ['--nodes', '1', '--no-artifacts', ...FLAGS], { cwd: temporary(inner) });
+        const node = await startNode(inner, ['--nodes', '1', '--no-artifacts', ...FLAGS], {
+          cwd: temporary(inner),
+        });
         await node.call('cluster_publish', publicationOf(output, sources));
-        const trees = await run(node, contractsIn(output), set, async (hash) => (await node.call('debug_callTree', hash)).rows);
-        let { wrong, counts } = judge(trees, truth);
-        // If an operand reverts, the order of evaluation decides which calls have run. A build with `viaIR` is slow, so it is the second choice.
-        if (wrong.length > 0 && build === 'viaIR') ({ wrong, counts } = judge(trees, await truthFor(set.builds.viaIR)));
-        inner.diagnostic(`${name} ${build}: ${counts.calls} calls, ${counts.shown} of ${counts.values} value-type arguments and ${counts.results} results shown, ${wrong.length} calls wrong`);
-        assert.equal(wrong.length, 0, wrong.slice(0, 6).join('\n'));
-        if (!set.isSmall) assert.ok(counts.shown > 0 && 100 * counts.shown >= SHOWN_MIN[build] * counts.values);
+        const trees = await sendAll(node, callsTo(output), ({ transactionHash }) =>
+          node.call('debug_callTree', transactionHash),
+        );
+        let facts = factsOfTrees(trees, recording, sites, build);
+        // With `viaIR`, operands run in another order and pointers have other values. Such a build
+        // is slow, so it is the second choice, and it has few of the optimizer's steps.
+        if (
+          build === 'viaIR' &&
+          facts.some((one) => isIntolerable(one) && !['types', 'enums'].includes(one.kind))
+        ) {
+          inner.diagnostic(
+            `logging with viaIR, because of ${describe(facts.filter(isIntolerable))[0]}`,
+          );
+          const optimizer = { enabled: true, details: { yulDetails: { optimizerSteps: 'u' } } };
+          facts = factsOfTrees(
+            trees,
+            await recordWith({ ...set.builds.viaIR, optimizer }),
+            sites,
+            build,
+          );
+        }
+        for (const one of facts)
+          Object.assign(one, { set: name, source: lines.get(one.path)?.[one.line - 1]?.trim() });
+        const asked = env.PRALINE_COVERAGE_SHOW?.split(',');
+        if (asked) {
+          const missing = facts.filter(
+            ({ kind, isShown }) =>
+              !isShown && asked.includes(kind) && SHOWN_MIN[kind][BUILDS.indexOf(build)] > 0,
+          );
+          for (const text of [facts.filter(({ fault }) => fault), missing].flatMap(describe))
+            inner.diagnostic(text);
+        }
+        if (!set.isSmall) return assertFloors(inner, facts, build);
+        pooled.set(build, [...(pooled.get(build) ?? []), ...facts]);
+        inner.diagnostic(
+          `${faultsIn(facts)} of ${facts.filter(({ isShown }) => isShown).length} facts wrong`,
+        );
+        const wrong = facts.filter(set.isExact ? ({ fault }) => fault : isIntolerable);
+        assert.ok(wrong.length === 0, describe(wrong).slice(0, 10).join('\n'));
       });
     }
   });
 }
+
+test('the small sets together reach the floors', async (t) => {
+  if (pooled.size === 0) t.skip('none has run');
+  for (const [build, facts] of pooled)
+    await t.test(build, (inner) => assertFloors(inner, facts, build));
+});
