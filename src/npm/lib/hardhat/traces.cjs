@@ -30,6 +30,8 @@ class ConsolePrinter {
   #isNeeded = false;
   /** The transactions that are not printed yet. */
   #hashes = new Set();
+  /** The call of a fill that has just failed. viem may go on to estimate it, which is all that Hardhat would print. */
+  #filled = '';
 
   /**
    * @param {Call} call
@@ -50,7 +52,11 @@ class ConsolePrinter {
     this.#isNeeded ||= CODE_CARRIERS.has(method) && JSON.stringify(params).includes(CONSOLE);
     if (!this.#isNeeded) return;
     if (method === 'eth_call' || (ESTIMATES.has(method) && hasFailed)) {
-      await this.#print(traceCall(this.#call, params[0], blockOf(method, params), params[2]));
+      const { from, to, value, input, data = input } = params[0];
+      const key = JSON.stringify([from, to, value, data]);
+      const isRepeated = method === 'eth_estimateGas' && key === this.#filled;
+      this.#filled = method === 'eth_fillTransaction' ? key : '';
+      if (!isRepeated) await this.#print(traceCall(this.#call, params[0], blockOf(method, params), params[2]));
     }
     if (method.startsWith('eth_send') && typeof hash === 'string') this.#hashes.add(hash);
     if (MAY_MINE.test(method)) await this.printMined();
