@@ -2,7 +2,9 @@
 
 'use strict';
 
+const { isTracing, startTracing } = require('./lib/call-trees.cjs');
 const { HardhatChain } = require('./lib/hardhat/chain.cjs');
+const { watchMocha } = require('./lib/hardhat/failed-tests.cjs');
 const { decodeLogs, replaceNetwork } = require('./lib/hardhat/internals2.cjs');
 const { isOff, readPluginOptions } = require('./lib/hardhat/options.cjs');
 const { FLAGS, withReports } = require('./lib/hardhat/reports.cjs');
@@ -39,12 +41,20 @@ const project = () => ({
   decodeLogs,
 });
 
+function traceTests() {
+  startTracing();
+  watchMocha(require.resolve('hardhat/config'));
+}
+
 // This hook runs after the whole config, so the reports also cover what later plugins add to `test`, such as a deployment.
 extendConfig((/** @type {any} */ config, /** @type {any} */ userConfig) => {
   loaded = { config, userConfig };
-  task('test').setAction((/** @type {any} */ flags, /** @type {unknown} */ _, /** @type {() => Promise<unknown>} */ runSuper) =>
-    withReports(flags, project(), () => runSuper()),
-  );
+  // The workers of a parallel run load the config, but run no task.
+  if (!isOff() && withPluginErrors(isTracing)) traceTests();
+  task('test').setAction((/** @type {any} */ flags, /** @type {unknown} */ _, /** @type {() => Promise<unknown>} */ runSuper) => {
+    if (flags.pralineTrace) traceTests();
+    return withReports(flags, project(), () => runSuper());
+  });
 });
 extendEnvironment((/** @type {any} */ environment) => (hre = environment));
 // An override without an action of its own would run that of the earlier override again.

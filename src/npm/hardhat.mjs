@@ -1,7 +1,10 @@
 // The plugin for Hardhat 3: answers the requests of each connection to an `edr-simulated` network with a chain of Praline.
 
 import { existsSync, readdirSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { isTracing, startTracing } from './lib/call-trees.cjs';
 import { HardhatChain } from './lib/hardhat/chain.cjs';
+import { watchMocha, watchNodeTest } from './lib/hardhat/failed-tests.cjs';
 import { isOff, readPluginOptions } from './lib/hardhat/options.cjs';
 import { FLAGS, withReports } from './lib/hardhat/reports.cjs';
 import { warn } from './lib/hardhat/settings.cjs';
@@ -115,14 +118,24 @@ function hasSolidityTests(/** @type {any} */ { sources, tests }, /** @type {stri
   return has(tests.solidity, '.sol') || sources.solidity.some((/** @type {string} */ folder) => has(folder, '.t.sol'));
 }
 
+function traceTests(/** @type {any} */ { config: { plugins, paths } }) {
+  startTracing();
+  for (const { id, npmPackage } of plugins) {
+    if (id === 'hardhat-mocha') watchMocha(createRequire(`${paths.root}/`).resolve(npmPackage));
+    if (id === 'hardhat-node-test-runner') watchNodeTest();
+  }
+}
+
 /** @typedef {(flags: any, hre: any, runSuper: (flags: any) => Promise<unknown>) => Promise<unknown>} Action */
 
 /**
  * The task `test` passes its flags on to the runners, which must not report again.
  * @type {Action}
  */
-const runWithReports = (flags, hre, runSuper) =>
-  withReports(flags, projectOf(hre), () => runSuper({ ...flags, pralineCov: false, pralineGas: false }));
+function runWithReports(flags, hre, runSuper) {
+  if (flags.pralineTrace) traceTests(hre);
+  return withReports(flags, projectOf(hre), () => runSuper({ ...flags, pralineCov: false, pralineGas: false }));
+}
 
 /** @type {Action} */
 async function runAllTests(flags, hre, runSuper) {
@@ -135,6 +148,8 @@ async function runAllTests(flags, hre, runSuper) {
 
 /** Gives the flags to runners such as `test nodejs`. `overrideTask` cannot, because their plugins come after this one. */
 async function extendRunners(/** @type {unknown} */ _, /** @type {any} */ hre) {
+  // The workers of a parallel run get here, too, but run no task.
+  if (!isOff() && isTracing()) traceTests(hre);
   const { options, subtasks } = hre.tasks.getTask('test');
   for (const [runner, subtask] of subtasks) {
     if (runner === 'solidity' || isOff()) continue;

@@ -12,9 +12,10 @@ export interface TestNode {
 
 /**
  * For vitest's `globalSetup`: starts a private node with the program's own defaults and these flags. If a Praline answers at the
- * environment variable `RPC_URL`, it uses that node instead, and says so.
+ * environment variable `RPC_URL`, it uses that node instead, and says so. With `trace`, or with `PRALINE_TRACE=1`, the error of a
+ * failed test also gets call trees.
  */
-export function startNode(options?: ChainsOptions & { flags?: string[] }): Promise<TestNode>;
+export function startNode(options?: ChainsOptions & { flags?: string[]; trace?: boolean }): Promise<TestNode>;
 
 /**
  * Returns a fixture for `test.extend`: what `connect` makes of the URL of a new branch. The error of a failed test gets the

@@ -1,5 +1,6 @@
 // Gives each test of vitest a chain of its own, and explains a failed test by what that chain has seen.
 
+import { callTrees, isTracing, startTracing } from './lib/call-trees.cjs';
 import { NodeProcess } from './lib/node-process.cjs';
 import { privatePath } from './lib/secrets.cjs';
 
@@ -45,7 +46,8 @@ function spawnNode(flags, chains, networks) {
 }
 
 /** @type {typeof import('./vitest.d.mts').startNode} */
-export async function startNode({ flags: given = [], chains = [], networks = {} } = {}) {
+export async function startNode({ flags: given = [], chains = [], networks = {}, trace = false } = {}) {
+  if (isTracing() || trace) startTracing();
   const flags = given.map(String);
   const running = await runningNode();
   if (running) {
@@ -75,17 +77,23 @@ export async function startNode({ flags: given = [], chains = [], networks = {} 
 
 /**
  * Returns the stack traces of a branch: its failed transactions after block `start`, then its failed calls.
- * @type {(url: string, start: number) => Promise<string[]>}
+ * Adds these calls and all its transactions to `executions`.
+ * @type {(url: string, start: number, executions: import('./lib/call-trees.cjs').Execution[]) => Promise<string[]>}
  */
-async function failuresOf(url, start) {
+async function failuresOf(url, start, executions) {
+  const ask = call.bind(null, url);
   const head = Number(await call(url, 'eth_blockNumber'));
   const texts = [];
   for (let number = Math.max(start, head - BLOCKS_MAX) + 1; number <= head; number++) {
     for (const { status, transactionHash: hash } of await call(url, 'eth_getBlockReceipts', `0x${number.toString(16)}`)) {
+      executions.push({ call: ask, kind: 'transaction', title: `transaction ${hash}`, params: [hash], hasFailed: status === '0x0' });
       if (status === '0x0') texts.push(`transaction ${hash} ${(await call(url, 'debug_stackTrace', hash))?.text ?? 'failed'}`);
     }
   }
-  for (const { method, text } of (await call(url, 'cluster_failedCalls')).reverse()) texts.push(`${method} ${text}`);
+  for (const { id, method, text } of (await call(url, 'cluster_failedCalls')).reverse()) {
+    executions.push({ call: ask, kind: 'call', title: method, params: [id], hasFailed: true });
+    texts.push(`${method} ${text}`);
+  }
   // Clients repeat a failed request.
   return [...new Set(texts)];
 }
@@ -114,8 +122,12 @@ function fixture(optionsFor, connect) {
     const stays = error && outlivesRun;
     if (error) {
       for (const [index, [title, url]] of branches.entries()) {
-        const failures = await failuresOf(url, Number(starts[index])).catch(({ message }) => [message]);
+        /** @type {import('./lib/call-trees.cjs').Execution[]} */
+        const executions = [];
+        const failures = await failuresOf(url, Number(starts[index]), executions).catch(({ message }) => [message]);
         if (failures.length > 0) error.message += `\n\nFailures on the ${title} of this test:\n${failures.join('\n')}`;
+        const trees = isTracing() && (await callTrees(executions));
+        if (trees) error.message += `\n\nCall trees on the ${title} of this test:${trees}`;
       }
       if (stays) error.message += `\n${branches.map(([title, url]) => `\nThe ${title} of this test stays at ${url}`).join('')}`;
     }

@@ -13,6 +13,7 @@ from urllib.parse import urljoin, urlsplit
 
 from web3 import Web3
 
+from . import _call_trees
 from ._connection import Connections
 from ._errors import PralineError
 from ._node import Node, running
@@ -65,6 +66,8 @@ class Chain:
         # The accounts of `add_account` in their order, and whether `disable_auto_mine_transactions` is in effect.
         self.added_accounts: list[str] = []
         self.replaces_freely = False
+        # The newest entry of `cluster_failedCalls` that a traced test has seen.
+        self.last_failure: object = None
 
     def branch(self, chains: bool | Sequence[str] = False) -> "Chain":
         options = {"ttl": 0, "chains": chains} if chains else {"ttl": 0}
@@ -121,6 +124,8 @@ class Chain:
         """Returns the response, which may be an error."""
         if not self.close.alive:
             raise ConnectionError("this provider is closed")
+        if _call_trees.current:
+            _call_trees.current.before(method)
         request: Any = {"jsonrpc": "2.0", "id": next(_ids), "method": method, "params": params or []}
         try:
             response: dict[str, Any] = json.loads(self._connections.exchange(Web3.to_json(request).encode()))

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import os
+import shutil
 from collections.abc import Callable, Generator, Iterator
 from functools import partial
 from pathlib import Path
@@ -9,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from . import _node, _stacks
+from . import _call_trees, _node, _stacks
 from ._coverage import Coverage
 
 if TYPE_CHECKING:
@@ -23,6 +25,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     group = parser.getgroup("praline")
     group.addoption("--praline-cov", action="store_true", help="print the coverage of the project's Solidity sources")
     group.addoption("--praline-lcov", metavar="FILE", help="also write it to this file, in lcov's format")
+    group.addoption("--praline-trace", action="store_true", help="print the call trees of each test that fails")
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -33,6 +36,11 @@ def pytest_configure(config: pytest.Config) -> None:
     config.pluginmanager.register(OptionsPlugin())
     if path or config.getoption("praline_cov"):
         config.pluginmanager.register(CoveragePlugin(path))
+    trace = os.environ.get("PRALINE_TRACE", "")
+    if trace not in ("", "0", "false", "1", "true"):
+        raise pytest.UsageError(f"PRALINE_TRACE must be 1 or 0, not `{trace}`")
+    if trace in ("1", "true") or config.getoption("praline_trace"):
+        config.pluginmanager.register(TracePlugin(config))
 
 
 @pytest.fixture(scope="session")
@@ -117,6 +125,31 @@ def pytest_runtest_makereport() -> Generator[None, Any, None]:
     report = (yield).get_result()
     if report.failed and _stacks.current and (text := _stacks.current.text()):
         report.sections.append(("Solidity stack traces", text))
+
+
+class TracePlugin:
+    """Adds call trees to the report of a failed test. The workers of xdist get the width of the controller."""
+
+    def __init__(self, config: pytest.Config) -> None:
+        own = max(40, shutil.get_terminal_size((100, 0)).columns)
+        self._width = getattr(config, "workerinput", {}).get("praline_width", own)
+
+    @pytest.hookimpl(optionalhook=True)
+    def pytest_configure_node(self, node: Any) -> None:
+        node.workerinput["praline_width"] = self._width
+
+    @pytest.hookimpl(hookwrapper=True)
+    def pytest_runtest_makereport(self) -> Generator[None, Any, None]:
+        report = (yield).get_result()
+        if report.failed and _call_trees.current and (text := _call_trees.current.text()):
+            report.sections.append(("Solidity call trees", text))
+        # A fixture's revert after the test has no trees to save.
+        if report.when != "setup":
+            _call_trees.current = None
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_runtest_setup(self) -> None:
+        _call_trees.current = _call_trees.CallTrees(self._width)
 
 
 class OptionsPlugin:

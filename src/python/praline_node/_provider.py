@@ -8,7 +8,7 @@ from web3.providers.async_base import AsyncJSONBaseProvider
 from web3.providers.base import JSONBaseProvider
 from web3.types import RPCEndpoint, RPCResponse
 
-from . import _failures, _tester
+from . import _call_trees, _failures, _tester
 from ._chain import Chain, new_chain
 from ._types import ChainOptions, ChainSummary, RefreshReport
 
@@ -66,6 +66,9 @@ class _OnChain:
 
     def _close(self) -> None:
         if not self._leader:
+            if _call_trees.current:
+                # This saves the trees, in case the test fails later.
+                _call_trees.current.text()
             self._own.close()
 
     @property

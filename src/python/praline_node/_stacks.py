@@ -4,6 +4,7 @@ from collections import deque
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
+from . import _call_trees
 from ._errors import PralineError
 
 if TYPE_CHECKING:
@@ -60,4 +61,6 @@ def request(chain: "Chain", method: str, params: Any) -> dict[str, Any]:
     response = chain.request(method, params)
     if current is not None:
         current.notice(chain, method, params, response)
+    if _call_trees.current:
+        _call_trees.current.notice(chain, method, params, response)
     return response

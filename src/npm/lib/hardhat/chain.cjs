@@ -5,6 +5,7 @@
 const { EventEmitter } = require('node:events');
 const { hasHistory } = require('../defaults.cjs');
 const { ChainError, SolidityError, hardhatError } = require('./errors.cjs');
+const { afterRequest, beforeRequest, saveTrees } = require('./failed-tests.cjs');
 const { noteRequest, setLogging } = require('./log.cjs');
 const { branchFor, providerAt } = require('./nodes.cjs');
 const { chosenDate, configOf, warn } = require('./settings.cjs');
@@ -66,12 +67,12 @@ class HardhatChain extends EventEmitter {
 
   /** hardhat-tracer calls this method of Hardhat's provider. */
   _setVerboseTracing(/** @type {boolean} */ isOn) {
-    if (isOn) warn("hardhat-tracer gets no traces, because it needs Hardhat's own EVM. Run with PRALINE_HARDHAT=off to use it");
+    if (isOn) warn("hardhat-tracer gets no traces, because it needs Hardhat's own EVM. Run with PRALINE_HARDHAT=off to use it, or pass --praline-trace instead");
   }
 
   /** Deletes the branch. */
   close() {
-    return this.#inTurn(() => this.#leave());
+    return this.#inTurn(() => saveTrees().then(() => this.#leave()));
   }
 
   /**
@@ -98,6 +99,7 @@ class HardhatChain extends EventEmitter {
   /** @type {(method: string, params: any[]) => Promise<any>} */
   async #answer(method, params) {
     if (ANSWERS.has(method)) return ANSWERS.get(method);
+    await beforeRequest(method);
     if (method === 'hardhat_reset') return this.#reset(params[0]?.forking);
     const { name, printer } = this.#branch ?? (await this.#enter(this.#network.forking));
     if (this.#steady.has(method)) return JSON.parse(this.#steady.get(method));
@@ -106,6 +108,7 @@ class HardhatChain extends EventEmitter {
       result = await this.#send(method, params, false);
     } catch (refusal) {
       const error = await hardhatError(this.#call, method, params, /** @type {any} */ (refusal));
+      await afterRequest(this.#call, method, params, { hash: /** @type {SolidityError} */ (error).transactionHash, hasFailed: true });
       if (!(error instanceof SolidityError)) throw error;
       await printer.after(method, params, { hash: error.transactionHash, hasFailed: true });
       if (method === 'eth_call' && !this.#network.throwOnCallFailures) return error.data;
@@ -115,6 +118,7 @@ class HardhatChain extends EventEmitter {
     else if (!method.startsWith('eth_')) this.#steady.clear();
     if (method === 'hardhat_setLoggingEnabled') this.#log(name, params[0]);
     if (method === 'evm_revert') this.emit('hardhatNetworkRevertSnapshot');
+    await afterRequest(this.#call, method, params, { hash: result?.transactionHash ?? result });
     await printer.after(method, params, { hash: result });
     this.#watchPool();
     return result;

@@ -18,6 +18,7 @@ const { warn } = require('./settings.cjs');
 const FLAGS = {
   pralineCov: 'Print the coverage of the contracts as they are compiled, and write lcov.info',
   pralineGas: 'Print the gas of each function, and write gas-report.json',
+  pralineTrace: 'Print the call trees of each test that fails',
 };
 
 /**
