@@ -14,7 +14,7 @@ const projects = join(root, 'tests/projects');
  */
 const HARDHATS = {
   2: {
-    modules: ['hardhat2/node_modules'],
+    modules: ['hardhat2/node_modules', 'plugin/node_modules'],
     command: 'hardhat/internal/cli/cli.js',
     config: 'hardhat.config.js',
     change: (text) => `require('praline-node/hardhat');\n${text}`,
@@ -57,6 +57,7 @@ export function projectOf(version, release) {
   copy(join(projects, 'plugin/specs'), 'specs');
   copy(join(root, 'src/npm'), 'node_modules/praline-node');
   if (version === 2) copy(join(projects, 'plugin/neighbours.cjs'), 'neighbours.config.js');
+  else copy(join(projects, 'plugin/node-test.mjs'), 'node-test.config.js');
   if (release) {
     const link = (name, as = name) => symlinkSync(join(projects, 'plugin/versions/node_modules', name), join(folder, 'node_modules', as));
     link(version === 2 ? `hardhat-${release}` : 'hardhat', 'hardhat');
