@@ -5,7 +5,7 @@
 import { redraw } from './draw.js';
 import { call } from './rpc.js';
 
-/** @typedef {{ name: string, type: string, components?: Param[] }} Param */
+/** @typedef {{ name: string, type: string, internalType?: string, components?: Param[] }} Param */
 /** @typedef {Param & { value: any }} Argument */
 /** @typedef {{ item: object, done: (answer: any) => void }} Question */
 
@@ -67,7 +67,7 @@ function revived(answer) {
  * @param {any} value
  * @returns {any}
  */
-function valueOf(param, value) {
+export function valueOf(param, value) {
   if (!Array.isArray(value)) return /^u?int/.test(param.type) ? BigInt(value) : value;
   return value.map((item, at) => valueOf(partOf(param, at), item));
 }

@@ -4,7 +4,7 @@ import { html } from './draw.js';
 import { plural, printable } from './format.js';
 import { linesOf } from './solidity.js';
 
-/** @typedef {{ kind?: string, count?: string, note?: string }} Mark */
+/** @typedef {{ kind?: string, count?: string, note?: string, beside?: unknown }} Mark */
 
 const LINES_MAX = 20_000;
 const TOKENS_MAX = 500; // of a line
@@ -36,8 +36,8 @@ export function listing(text, markOf, label, firstLine = 1) {
   const lines = colouredLines(text);
   /** @type {(code: unknown, at: number) => unknown} */
   const line = (code, at) => {
-    const { kind, count, note } = markOf(firstLine + at) || {};
-    return html`<span class=${kind}><i>${firstLine + at}</i>${count !== undefined && html`<i class="hits">${count}</i>`}<code>${code}${note && html`<small>${note}</small>`}</code></span>`;
+    const { kind, count, note, beside } = markOf(firstLine + at) || {};
+    return html`<span class=${kind}><i>${firstLine + at}</i>${count !== undefined && html`<i class="hits">${count}</i>`}<code>${code}${note && html`<small>${note}</small>`}</code>${beside}</span>`;
   };
   return html`<pre class="listing" tabindex="0" role="group" aria-label=${label}>${lines.slice(0, LINES_MAX).map(line)}</pre>
     ${lines.length > LINES_MAX && html`<p class="quiet older">Not shown: ${plural(lines.length - LINES_MAX, 'line')}.</p>`}`;

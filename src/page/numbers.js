@@ -3,7 +3,7 @@
 import { html } from './draw.js';
 import { asAmount, asDate, asPrice } from './exact.js';
 import { integer } from './format.js';
-import { assetOf, contractAt } from './names.js';
+import { assetOf, contractShown } from './names.js';
 
 /** @typedef {{ address?: string | null, item?: string, isDifference?: boolean }} Origin the contract, and its function, event, error or variable */
 
@@ -66,11 +66,11 @@ function tokenOf(address, item, words) {
 function readingOf(value, { name = '', type }, { address, item = '', isDifference }) {
   const words = wordsOf(name);
   if (!isDifference && value >= TIME_MIN && value < TIME_MAX && TIME.test(words || wordsOf(item)) && !NO_TIME.test(words)) return asDate(value);
-  const decimals = address ? contractAt(address).decimals : undefined;
+  const decimals = address ? contractShown(address).decimals : undefined;
   if (!address || decimals === undefined || value >= AMOUNT_MAX) return [integer(value)];
   if (type === 'int256' && /^(latest )?answer$/.test(words || wordsOf(item))) return asPrice(value, decimals);
   const token = type === 'uint256' && tokenOf(address, item, words);
-  const unit = token ? contractAt(token) : {};
+  const unit = token ? contractShown(token) : {};
   return unit.decimals === undefined ? [integer(value)] : asAmount(value, unit.decimals, unit.symbol);
 }
 

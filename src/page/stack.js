@@ -3,6 +3,7 @@
 import { html } from './draw.js';
 import { plural, printable } from './format.js';
 import { listing } from './listing.js';
+import { contractAt, contractShown } from './names.js';
 import { fileName, isLibrary, wanted } from './source.js';
 
 /** @typedef {{ firstLine: number, lines: string[] }} Excerpt */
@@ -25,14 +26,14 @@ function excerptOf({ file = '', line, excerpt } = {}) {
 const functionOf = ({ contract, function: name, address = '' }) => printable([contract, name].filter(Boolean).join('.') || address);
 
 /**
- * A frame leads to its line on the page of its contract.
+ * A frame leads to its line on the page of its contract, unless that has other code by now.
  *
  * @param {Frame} frame
  */
 function frameRow(frame) {
   const { file, line, address, mocked } = frame;
   const text = html`${functionOf(frame)}${file && html` <span class="quiet" title=${file}>(${fileName(file)}:${line})</span>`}`;
-  const link = address ? html`<a href="#/address/${address}/code" @click=${() => Object.assign(wanted, { address, file, line, shown: undefined })}>${text}</a>` : text;
+  const link = address && contractShown(address) === contractAt(address) ? html`<a href="#/address/${address}/code" @click=${() => Object.assign(wanted, { address, file, line, shown: undefined })}>${text}</a>` : text;
   return html`<li><i>at</i> ${link}${mocked && html` <small class="kind mocked">mocked</small>`}</li>`;
 }
 
@@ -41,7 +42,7 @@ function frameRow(frame) {
  *
  * @param {{ frames: Frame[] }} [stack]
  */
-export function stackTrace(stack) {
+export function stackTrace(stack, withExcerpt = true) {
   const frames = stack?.frames.slice(0, FRAMES_MAX) ?? [];
   const origin = frames.find(({ file }) => file);
   if (!stack || !origin) return null;
@@ -56,7 +57,7 @@ export function stackTrace(stack) {
     <summary>${functionOf(run[0])}${run.length > 1 && ` and ${plural(run.length - 1, 'more frame')}`} in ${run.length > 1 ? 'libraries' : 'a library'}</summary>
     <ol>${run.map(frameRow)}</ol>${run.includes(origin) && excerptOf(origin)}
   </details></li>`;
-  return html`<div class="stack">${excerptOf(own ?? origin)}
+  return html`<div class="stack">${withExcerpt && excerptOf(own ?? origin)}
     <ol aria-label="Stack trace">${runs.map((run) => (isFolded(run[0]) ? folded(run) : frameRow(run[0])))}
       ${stack.frames.length > FRAMES_MAX && html`<li>… ${stack.frames.length - FRAMES_MAX} more</li>`}</ol>
   </div>`;

@@ -1,20 +1,26 @@
 /** Shows the tree of `debug_callTree`, with internal functions and writes, and steps through it beside the source. */
 
+import { valueOf } from './decoder.js';
 import { html, keyed, redraw } from './draw.js';
 import { grouped, money, printable } from './format.js';
 import { listing } from './listing.js';
+import { contractThen } from './moment.js';
 import { layoutAt, NO_LAYOUT } from './names.js';
 import { addressLink, shown } from './parts.js';
+import { choiceOf, lineIn, loopsOf } from './rounds.js';
 import { fileName } from './source.js';
 import { lengthAt, partOf } from './storage/places.js';
 import { otherPlace, SlotNames } from './storage/slots.js';
 import { pathView, valueView } from './storage/values.js';
-import { callLine, consoleLine, logLine, workerOf } from './trace.js';
+import { callLine, consoleLine, logLine, participants, workerOf } from './trace.js';
 
-/** @typedef {{ name: string, type: string, value?: string | boolean, unknown?: string }} Slot */
-/** @typedef {{ path: string, text: string }} Source */
+/** @typedef {{ name: string, type: string, value?: unknown, unknown?: string }} Slot */
+/** @typedef {{ path: string, text: string, dependency?: boolean }} Source */
 /** @typedef {Record<string, any> & { id: number, parent?: Row, children: Row[] }} Row a row of the RPC method, with its relatives */
-/** @typedef {{ preimages: Record<string, string>, keys: string[], contracts: Record<string, unknown> }} Changes */
+
+const KEYS = 60; // that are tried in mappings
+const LINES_IN_VIEW = 20;
+let count = 0;
 
 /** @type {(row: Row) => Row[]} */
 const ancestorsOf = (row) => {
@@ -29,14 +35,14 @@ const isInternal = ({ kind }) => kind === 'function' || kind === 'modifier';
 /**
  * Links the rows, and gives each call the `calls` and `logs` that `callTracer` would give it.
  *
- * @type {(listed: Record<string, any>[], block: string) => Row[]}
+ * @type {(listed: Record<string, any>[]) => Row[]}
  */
-function linked(listed, block) {
+function linked(listed) {
   /** @type {Row[]} */
   const path = [];
   const rows = listed.map((fields, id) => {
     /** @type {Row} */
-    const row = { ...fields, id, parent: path[fields.depth - 1], children: [], calls: [], logs: [], decodedAt: block };
+    const row = { ...fields, id, parent: path[fields.depth - 1], children: [], calls: [], logs: [] };
     row.frame = row.parent?.kind === 'call' ? row.parent : row.parent?.frame;
     row.parent?.children.push(row);
     if (!isInternal(row)) row.frame?.[row.kind === 'call' ? 'calls' : 'logs'].push(row);
@@ -54,29 +60,36 @@ function linked(listed, block) {
   return inOrder(rows[0]);
 }
 
+/** @param {Slot} slot */
+const slotValue = (slot) => (slot.unknown ? html`<abbr title=${slot.unknown}>?</abbr>` : shown(slot, valueOf(slot, slot.value)));
+
 /** @type {(slots: Slot[]) => unknown} */
-const slotList = (slots) => slots.map((slot, at) => html`${at ? ', ' : ''}${slot.name && html`<i>${slot.name}</i> `}${slot.unknown
-  ? html`<abbr title=${slot.unknown}>?</abbr>`
-  : shown(slot, /^u?int/.test(slot.type) ? BigInt(slot.value ?? 0) : slot.value)}`);
+const slotList = (slots) => slots.map((slot, at) => html`${at ? ', ' : ''}${slot.name && html`<i>${slot.name}</i> `}${slotValue(slot)}`);
 
 export class Stepper {
   /** @type {Map<Row, boolean>} what the user has folded or unfolded */
   #unfolded = new Map();
-  /** @type {Map<string, SlotNames>} by address */
+  /** @type {Map<object, SlotNames>} by layout */
   #names = new Map();
   /** @type {Row | undefined} */
   #selected;
+  /** @type {Map<number, number>} the round of each loop in the source that is shown */
+  #choice = new Map();
+  #id = `stepper-${count++}`;
 
   /**
-   * @param {{ rows: Record<string, any>[], sources: Source[], truncated: boolean }} tree
-   * @param {{ hash: string, block: string, changes: { value?: Changes } }} transaction
+   * @param {{ rows: Record<string, any>[], sources: Source[] } & Record<string, any>} tree
+   * @param {import('./moment.js').Moment} moment as of which the caller draws the stepper
+   * @param {string} [route] of a page whose URL keeps the position
    */
-  constructor({ rows, sources, truncated }, { hash, block, changes }) {
-    this.rows = linked(rows, block);
+  constructor({ rows, sources, truncated, preimages = {}, enums, stackTrace }, moment, route) {
+    this.rows = linked(rows);
     this.sources = sources;
     this.isTruncated = truncated;
-    this.hash = hash;
-    this.changes = changes;
+    this.preimages = preimages;
+    this.stack = stackTrace;
+    this.moment = Object.assign(moment, { enums });
+    this.route = route;
     for (const row of this.rows.filter(({ failed }) => failed)) for (const one of [row, ...ancestorsOf(row)]) this.#unfolded.set(one, true);
   }
 
@@ -88,43 +101,48 @@ export class Stepper {
     ['p', 'Back', (row) => row.parent?.children[row.parent.children.indexOf(row) - 1] ?? row.parent],
   ];
 
-  /**
-   * Takes the step of a key, and returns whether there is one.
-   *
-   * @param {string} key
-   */
-  press(key) {
-    const step = this.#steps.find(([own]) => own === key);
-    if (step) this.#select(this.#selected ? step[2](this.#selected) : this.rows[0]);
-    return Boolean(step);
+  /** Selects the project's innermost function on the way to a failure, and returns whether the failed line is then in view. */
+  startAtFailure() {
+    const [root] = this.rows;
+    /** @type {Row | undefined} */
+    let row = root;
+    // A call with another error was caught.
+    for (; row?.failed && (row.output ?? root.output) === root.output; row = row.children.at(-1)) {
+      if (row.code && !this.sources[row.code.source].dependency) this.first = this.#selected = row;
+    }
+    return this.first?.code.failedLine < this.first?.code.firstLine + LINES_IN_VIEW;
   }
 
   /** @param {Row} [row] */
   #select(row) {
     // Steps do not fill the browser's history.
-    if (row) location.replace(`#/tx/${this.hash}/${row.id}`);
+    if (row && this.route) location.replace(`#/${this.route}/${row.id}`);
     this.#reveal(row ?? this.#selected);
+    redraw();
   }
 
   /** @param {Row} [row] */
   #reveal(row) {
     if (row === this.#selected) return;
+    // The source opens at the round of a write or an event, or of the call that the reader has just left.
+    const inner = row?.code ? row.children.find((child) => child === this.#selected) : row;
+    this.#choice = choiceOf(inner?.parent?.code ?? {}, inner?.round);
     this.#selected = row;
     for (const ancestor of row ? ancestorsOf(row) : []) this.#unfolded.set(ancestor, true);
     requestAnimationFrame(() => requestAnimationFrame(() => {
-      for (const part of ['.step .now', '.step', '[aria-current]']) document.querySelector(`.trace ${part}`)?.scrollIntoView({ block: 'nearest' });
+      for (const part of ['.step :is(.now, .here)', '.step', '[aria-current]']) document.querySelector(`#${this.#id} ${part}`)?.scrollIntoView({ block: 'nearest' });
     }));
   }
 
   view() {
     const id = location.hash.split('/')[3];
-    this.#reveal(this.rows.find((row) => String(row.id) === id));
-    return html`<div class="steps" role="toolbar" aria-label="Steps">
-        ${this.#steps.map(([key, label]) => html`<button class="plain" @click=${() => this.press(key)}>${label} <kbd>${key}</kbd></button>`)}
-        <button class="plain" @click=${() => { for (const row of this.rows) this.#unfolded.set(row, true); redraw(); }}>Expand all</button>
+    if (this.route) this.#reveal(this.rows.find((row) => String(row.id) === id) ?? this.first);
+    return html`<div class="stepper" id=${this.#id} tabindex="-1"><div class="steps" role="toolbar" aria-label="Steps">
+        ${this.#steps.map(([key, label, target]) => html`<button type="button" class="plain" aria-keyshortcuts=${key} @click=${() => this.#select(this.#selected ? target(this.#selected) : this.rows[0])}>${label} <kbd>${key}</kbd></button>`)}
+        <button type="button" class="plain" @click=${() => { for (const row of this.rows) this.#unfolded.set(row, true); redraw(); }}>Expand all</button>
       </div>
       <ol class="trace" aria-label="Calls, with the gas of each; the dark part of a bar is the call's own">${this.#branch(this.rows[0], 0)}</ol>
-      ${this.isTruncated && html`<p class="quiet older">The tree has reached its size limit, so some rows are missing.</p>`}`;
+      ${this.isTruncated && html`<p class="quiet older">The tree has reached its size limit, so some rows are missing.</p>`}</div>`;
   }
 
   /** @type {(row: Row, depth: number) => unknown[]} */
@@ -148,9 +166,9 @@ export class Stepper {
     const width = (/** @type {number} */ gas) => `width: ${(100 * gas) / (this.rows[0].gas || 1)}%`;
     const path = this.sources[row.parent?.code?.source]?.path;
     const click = (/** @type {{ target: HTMLElement }} */ { target }) => !target.closest('a, button') && getSelection()?.isCollapsed && this.#select(row);
-    return html`<li class="${kind} ${row.failed ? 'failed' : ''}" .style=${`--depth: ${depth}`} aria-current=${row === this.#selected ? 'step' : null} data-row @click=${click}>
+    return html`<li class="${kind} ${row.failed ? 'failed' : ''} ${isInternal(row) && this.sources[row.code?.source]?.dependency && 'dependency'}" .style=${`--depth: ${depth}`} aria-current=${row === this.#selected ? 'step' : null} data-row @click=${click}>
       <div class="what">
-        ${isUnfolded !== undefined && html`<button class="fold" aria-expanded=${String(isUnfolded)} aria-label="Inner calls" @click=${() => this.#unfolded.set(row, !isUnfolded) && redraw()}></button>`}
+        ${isUnfolded !== undefined && html`<button type="button" class="fold" aria-expanded=${String(isUnfolded)} aria-label="Inner calls" @click=${() => this.#unfolded.set(row, !isUnfolded) && redraw()}></button>`}
         ${said === undefined ? this.#phrase(row) : html`<small class="kind">console</small> ${said}`}${row.undone && row.gas === undefined && html` <small class="kind mocked">undone</small>`}${path && row.line && html` <small class="place">${printable(path.split('/').at(-1))}:${row.line}</small>`}
       </div>
       ${row.gas !== undefined && said === undefined && html`<span class="gas">${grouped(row.gas)}</span>
@@ -165,16 +183,25 @@ export class Stepper {
     if (row.kind === 'event') return html`${label} ${logLine(row)}`;
     if (row.kind === 'write') return html`${label} ${this.#written(row)}`;
     if (row.kind === 'selfdestruct') return html`${label} ${money(row.value)} to ${addressLink(row.to)}`;
-    return html`${label} ${row.contract && `${row.contract}.`}<b>${row.function}</b>${row.kind === 'function' && html`<span class="args">(${slotList(row.arguments)})</span>`}${row.results.length > 0 && html` <span class="returned">${slotList(row.results)}</span>`}${row.failed && html` <small class="kind mocked">failed</small>`}`;
+    return html`${label} ${row.contract && `${row.contract}.`}<b>${row.function}</b>${row.kind === 'function' && !row.twins && html`<span class="args">(${slotList(row.arguments)})</span>`}${row.results?.length > 0 && html` <span class="returned">${slotList(row.results)}</span>`}${row.failed && html` <small class="kind mocked">failed</small>`}`;
+  }
+
+  /**
+   * Names slots by the code that writes them, which can change within an upgrade. A library has no variables, so its caller is next.
+   *
+   * @type {(frame: Row, slot: bigint) => SlotNames}
+   */
+  #namesIn(frame, slot) {
+    const layout = (frame.to && layoutAt(frame.to, contractThen(frame.to))) ?? NO_LAYOUT;
+    const names = this.#names.get(layout) ?? new SlotNames(layout, [...participants(this.rows[0])].slice(0, KEYS)).learn(this.preimages);
+    this.#names.set(layout, names);
+    return /DELEGATECALL|CALLCODE/.test(frame.type) && !names.placesAt(slot).length ? this.#namesIn(frame.frame, slot) : names;
   }
 
   /** @param {Row} row */
-  #written({ address, ...words }) {
-    const changes = this.changes.value;
-    const layout = (changes && layoutAt(address, changes.contracts[address])) ?? NO_LAYOUT;
-    const known = this.#names.get(address);
-    const names = known && known.layout === layout ? known : new SlotNames(layout, changes?.keys).learn(changes?.preimages ?? {});
-    this.#names.set(address, names);
+  #written({ address, frame, ...words }) {
+    const names = this.#namesIn(frame, BigInt(words.slot));
+    const { layout } = names;
     const [slot, before, after] = [words.slot, words.before ?? 0, words.after].map(BigInt);
     const named = names.placesAt(slot).map((place) => (place.type.encoding === 'dynamic_array' ? lengthAt(place) : place));
     const changed = named.filter((place) => partOf(before, place) !== partOf(after, place));
@@ -196,11 +223,34 @@ export class Stepper {
     const indent = new RegExp(`^\\s{0,${Math.max(0, lines[0].search(/\S/))}}`);
     /** @type {Slot[]} */
     const unknown = [...(row.arguments ?? []), ...(row.results ?? [])].filter((slot) => slot.unknown);
-    const markOf = (/** @type {number} */ line) => (!row.code && line === row.line ? { kind: 'run now' } : code.executed.includes(line) && { kind: 'run' });
+    const loops = loopsOf(code, this.#choice);
+    const isInRound = row.round === undefined || loops.some(({ all, at }) => all[at] === row.round);
+    const markOf = (/** @type {number} */ line) => {
+      const { hasRun, hasFailed, variables } = lineIn(code, loops, line);
+      const notes = [
+        ...loops.filter(({ firstLine }) => firstLine === line).map((loop) => this.#rounds(loop)),
+        ...variables.map((values) => html`<span class="local">${values[0].name} = ${values.map((slot, at) => html`${at > 0 && ' → '}${slotValue(slot)}`)}</span>`),
+      ];
+      const kind = hasFailed ? 'here' : !row.code && line === row.line && isInRound ? 'run now' : hasRun ? 'run' : undefined;
+      return { kind, beside: notes.length > 0 && html`<span class="beside">${notes}</span>` };
+    };
     return html`<li class="step"><figure>
       <figcaption title=${path}>${fileName(path)}:${code.firstLine} <small>(the marked lines have run)</small></figcaption>
       ${listing(lines.map((line) => line.replace(indent, '')).join('\n'), markOf, 'Source', code.firstLine)}
       ${unknown.map((slot) => html`<p class="quiet">The value of <code>${slot.name || slot.type}</code> is not shown, because ${slot.unknown}.</p>`)}
+      ${row.twins && html`<p class="quiet">${row.twins.join(' and ')} compile to the same code, so Praline cannot tell which of them ran. This is the source of the caller.</p>`}
+      ${code.noLocals && html`<p class="quiet">${code.noLocals}</p>`}
     </figure></li>`;
+  }
+
+  /** @param {import('./rounds.js').Loop} loop */
+  #rounds({ loop, all, at }) {
+    const choose = (/** @type {number} */ wanted) => this.#choice.set(loop, all[wanted]) && redraw();
+    const type = (/** @type {{ target: HTMLInputElement }} */ { target }) => {
+      target.value = String(Math.max(1, Math.min(all.length, parseInt(target.value) || at + 1)));
+      choose(Number(target.value) - 1);
+    };
+    // The field belongs to no form, so that Enter does not send the transaction that is being traced.
+    return html`<span class="rounds"><button type="button" class="plain" aria-label="Previous round" ?disabled=${!at} @click=${() => choose(at - 1)}>‹</button>round <input form="none" aria-label="Round" inputmode="numeric" .style=${`width: ${String(all.length).length + 1}ch`} .value=${at + 1} @change=${type} /> of ${all.length}<button type="button" class="plain" aria-label="Next round" ?disabled=${at === all.length - 1} @click=${() => choose(at + 1)}>›</button></span>`;
   }
 }

@@ -5,6 +5,7 @@ import { etherOf, explained, tracedView, valuesOf } from '../contract-console.js
 import { partOf } from '../decoder.js';
 import { html } from '../draw.js';
 import { checksum, ether, short } from '../format.js';
+import { asOf } from '../moment.js';
 import { addressOf, decode, nameOf } from '../names.js';
 import { action, addressLink, blockLink, deed, gap, loading, txLink, whenLoaded } from '../parts.js';
 import { call } from '../rpc.js';
@@ -65,7 +66,7 @@ function view({ tx, parts }) {
   return html`
     <header class="subject">
       <p class="crumb">Run again ${txLink(tx.hash)}</p>
-      <h1 class="deed">${deed(tx)}</h1>
+      <h1 class="deed">${asOf(tx, () => deed(tx))}</h1>
       <p class="quiet">“Run” simulates the transaction at its original position in block ${blockLink(tx.blockNumber)}, without changing the chain. “Send” submits a new transaction${tx.to && html` to ${addressLink(tx.to)}`}.</p>
     </header>
     ${action(`again.${tx.hash}`, /** @type {any} */ ({
@@ -76,7 +77,7 @@ function view({ tx, parts }) {
         ${field('Value, ETH', 'value', ether(tx.value, 18).replaceAll(',', ''))}
         ${field('Gas limit', 'gas', String(BigInt(tx.gas)))}`,
       verb: 'Run',
-      run: (/** @type {Fields} */ fields) => tracedView(request(fields), tx.blockNumber, tx.transactionIndex),
+      run: (/** @type {Fields} */ fields) => tracedView(request(fields), tx),
       other: {
         verb: 'Send',
         run: async (/** @type {Fields} */ fields) => txLink(await call('eth_sendTransaction', request(fields)).catch(explained(tx.to)), 'Sent'),

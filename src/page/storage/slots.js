@@ -14,7 +14,7 @@ const REACH = 64n;
 const GUESSES_MAX = 20_000;
 const SMALL_KEYS = Array.from({ length: 17 }, (_, key) => BigInt(key));
 
-const EIP_1967 = new Map([
+export const EIP_1967 = new Map([
   [0x360894a13ba1a3210667c828492db98dca3e2076cc3735a920a3ca505d382bbcn, 'implementation'],
   [0xb53127684a568b3173ae13b9f8a6016e243e63b6e8ee1178d6a717850b5d6103n, 'admin'],
   [0xa3f0ad74e5423aebfd80d3ef4346578335a9a72aeaee59ff6cb3582b35133d50n, 'beacon'],

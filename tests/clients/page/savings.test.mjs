@@ -94,7 +94,7 @@ test('the frames of libraries are folded, and a proxy’s call has one row', asy
   const { url, from, at, encode } = savings;
   await assert.rejects(rpc(url, 'eth_call', { from, to: at.Vault, data: encode('Vault', 'deposit', 50_000_000n, from) }));
   await open('');
-  await page.locator('summary', { hasText: 'Vault.deposit' }).click();
+  await page.locator('.refusal', { hasText: 'Vault.deposit' }).locator('summary').first().click();
   await shows('.stack summary', 'in libraries');
 });
 

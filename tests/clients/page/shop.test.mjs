@@ -339,12 +339,13 @@ test('the terminal has one block of lines for each transaction', async () => {
   await program.until(/Error: execution reverted.*\n {4}Bank\.initialize\(owner_: Account 0, token_: Account 0\) from Account 0\n {4}reverted with InvalidInitialization\(\)\n {4}at Bank\./g);
   const lines = [
     `    Router.route(amount: 5, bps: 1) from Account 0\nrouting 5\n    Transaction: ${hashes.tooSmall}\n    Gas used: N\n` +
-      '    Error: reverted with TooSmall(given: 5, least: 10)\n    at Fees.fee (sources/Router.sol:13)\n    at Router.route (sources/Router.sol:36)\n\n    Block Number: ',
+      '    Error: reverted with TooSmall(given: 5, least: 10)\n    at Fees.fee (sources/Router.sol:13)\n    at Router.route (sources/Router.sol:36)\n' +
+      `    Debug: URL/#/tx/${hashes.tooSmall}\n\n    Block Number: `,
     '    deploy Dollar(supply: 1000000000000) from Account 0\n    Transaction: ',
     '    deploy Badge by CREATE2 at ',
     'reverted with BadOrder(order: {to: Account 1, amount: 0})',
   ];
-  const output = program.output.replace(/(?<=Gas used: )\d+/g, 'N');
+  const output = program.output.replace(/(?<=Gas used: )\d+/g, 'N').replace(/(?<=Debug: )http:\/\/127\.0\.0\.1:\d+/g, 'URL');
   for (const line of lines) assert.ok(output.includes(line), `${line}\nis not in\n${output}`);
   assert.equal(output.match(/^routing 5$/gm).length, 1);
 });

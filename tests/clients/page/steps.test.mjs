@@ -52,12 +52,12 @@ test('keys lead to the internal function with the bug, and its URL opens it agai
   assert.equal(await page.locator('.step .run', { hasText: 'return 0' }).count(), 0);
 });
 
-test('the way to a failure is open, and an unknown value says why', async () => {
+test('the way to a failure is open, and a string in memory has its value', async () => {
   await page.goto(`${node}#/tx/${refused}`);
   await shows('.failure', 'Slippage(got 0.0623125e18, least 0.062321875e18)');
   await shows('.trace .write', 'owed[Account 0]: 0.0623125e18 → 0.124625e18 undone');
   await page.locator('.trace .internal.failed b').click();
-  await shows('.step p', 'The value of note is not shown, because it refers to memory');
+  await shows('.trace [aria-current]', 'note swap');
 });
 
 test('the command prints the same tree, in the order in which it happened', async () => {

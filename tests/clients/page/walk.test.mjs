@@ -179,6 +179,8 @@ test('contrast, names and roles are as axe wants them, in both themes', async ()
     await page.emulateMedia({ colorScheme });
     for (const path of everyPage()) {
       await open(path);
+      // Until the next drawing, the heading is that of the previous page.
+      await page.evaluate(() => new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done))));
       await page.locator('h1').waitFor();
       await page.waitForLoadState('networkidle');
       await page.evaluate(axe);

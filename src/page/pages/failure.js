@@ -1,0 +1,39 @@
+/** Shows a failed call or estimate that the node has kept, as it ran then. */
+
+import { html } from '../draw.js';
+import { asOf } from '../moment.js';
+import { addressLink, deed, loading, rpcUrl, snippet, whenLoaded } from '../parts.js';
+import { call } from '../rpc.js';
+import { sh } from '../shell.js';
+import { stackTrace } from '../stack.js';
+import { Stepper } from '../stepper.js';
+import { rootCause } from '../trace.js';
+
+const EXPIRED = -32001;
+
+const expired = () => html`<section class="lesson"><h1>This failure has expired</h1>
+  <p>Only the node that received a failed call keeps it, until the node restarts or needs the memory for newer failures. Repeat the call to get a new link.</p></section>`;
+
+/** @param {string} id */
+export function open(id) {
+  const found = /** @type {any} */ (loading(load(id)));
+  return () => (found.error?.code === EXPIRED ? expired() : whenLoaded(found, () => found.value()));
+}
+
+/** @param {string} id */
+async function load(id) {
+  const tree = await call('debug_callTree', id);
+  const stepper = new Stepper(tree, { id }, `failure/${id}`);
+  const root = Object.assign(stepper.rows[0], { stack: tree.stackTrace });
+  const request = root.type === 'CREATE' ? { input: root.input } : root;
+  const showsLine = stepper.startAtFailure();
+  const view = () => html`<header class="subject">
+      <p class="crumb">Call <span class="hex">${id}</span></p>
+      <div class="titled"><h1 class="deed">${deed(request, undefined)}</h1><span class="status failed">Failed</span></div>
+      <p class="failure">${rootCause(root)}</p>${stackTrace(root.stack, !showsLine)}
+    </header>
+    <p class="quiet">${tree.method} from ${addressLink(root.from)} at block ${Number(tree.blockNumber)}, ${new Date(tree.time).toLocaleTimeString()}. Nothing was mined.</p>
+    <section><h2>Calls</h2>${stepper.view()}</section>
+    <section><h2>In a terminal</h2>${snippet(sh`praline trace ${id} --url ${rpcUrl()}`)}</section>`;
+  return () => asOf(stepper.moment, view);
+}
