@@ -1,18 +1,23 @@
 // Runs a sequence on a real node and on Praline, and compares their responses and their chains after each step.
 
 import { isDeepStrictEqual } from 'node:util';
-import { Subscriber, catchUp, describeChange, learnNames } from './events.mjs';
+import { Subscriber, catchUp, describeChange, learnNames, withoutRevertedLogs } from './events.mjs';
 import { EVENT_RULES, send, withPair } from './nodes.mjs';
 import { ALICE, OTHER, WORD, callOf, isLaterTime, methodOf } from './steps.mjs';
 
 /** @typedef {{steps: string[], aspect: string, peer: unknown, praline: unknown}} Difference */
 
-const OF_ORDER = ['eventOrder', 'beforeResponse', 'afterNextResponse'];
-export const OF_RESPONSE = ['result', 'code', 'id', 'events', ...OF_ORDER];
+const OF_ORDER = ['eventOrder', 'beforeResponse', 'unminedBeforeResponse', 'afterNextResponse'];
+export const OF_RESPONSE = ['result', 'newerFields', 'revertedLogs', 'code', 'id', 'events', ...OF_ORDER];
 /** No step depends on these, so the sequence goes on without them. */
 const APART = ['baseFee', 'pendingNonce'];
-/** After any other difference, the chains are not alike. */
-export const endsSequence = (/** @type {string} */ aspect) => ![...OF_RESPONSE, ...APART].includes(aspect);
+const READS = /^eth_(get|call|estimateGas)/;
+
+/** Returns whether the chains are no longer alike after a step that differs in this aspect. */
+export function endsSequence(/** @type {string} */ aspect, /** @type {string} */ step) {
+  if (aspect === 'accepted') return !READS.test(step);
+  return ![...OF_RESPONSE, ...APART, 'revertedPool'].includes(aspect);
+}
 
 const changesOf = (changes, names) => changes?.map((change) => describeChange(change, names));
 const LISTENS = /^eth_(new.*Filter|subscribe)$/;
@@ -27,9 +32,9 @@ const COMPARED = {
   eth_getFilterChanges: changesOf,
   eth_getFilterLogs: changesOf,
   eth_getLogs: changesOf,
-  eth_getTransactionByHash: ({ type, nonce, gas, gasPrice, maxFeePerGas, maxPriorityFeePerGas }) => [type, nonce, gas, maxFeePerGas ?? gasPrice, maxPriorityFeePerGas],
+  eth_getTransactionByHash: ({ nonce, gas, gasPrice, maxFeePerGas, maxPriorityFeePerGas }) => [nonce, gas, maxFeePerGas ?? gasPrice, maxPriorityFeePerGas],
   eth_getTransactionReceipt: (receipt, names) =>
-    receipt && { ...receipt, blockHash: null, transactionHash: null, blockTimestamp: typeof receipt.blockTimestamp, logs: changesOf(receipt.logs, names) },
+    receipt && { ...receipt, type: null, effectiveGasPrice: null, blockHash: null, transactionHash: null, blockTimestamp: typeof receipt.blockTimestamp, logs: changesOf(receipt.logs, names) },
   evm_snapshot: (id) => typeof id,
   evm_mine_detailed: (blocks) => blocks.map(({ number, transactions }) => [number, transactions.length]),
   hardhat_dropTransaction: (result) => (typeof result === 'string' ? result.length : result),
@@ -74,20 +79,25 @@ async function observe(server, step, memory) {
   const isNamedTime = isLaterTime(memory.headTime) && !memory.times.has(memory.headTime);
   memory.times.add(memory.headTime);
   memory.index++;
+  const isNewHead = head.hash !== memory.headHash;
+  memory.headHash = head.hash;
+  const poolSize = pool ? [pool.pending, pool.queued].flatMap(Object.values).flatMap(Object.keys).length : server.poolSize?.();
+  const liveChanges = method === 'eth_getFilterChanges' && result && changesOf(await withoutRevertedLogs(server, result), memory.names);
   return {
     accepted: !error,
     code: error?.code,
     result: error ? undefined : (COMPARED[method] ?? ((same) => same))(result, memory.names),
+    newerFields: [result?.type, result?.effectiveGasPrice],
     id: method === 'evm_snapshot' || (LISTENS.test(method) && !server.hasRandomIds) ? result : undefined,
     automine,
     blocks: [head.number, head.transactions.length, head.gasUsed],
     state: [code, BigInt(slot.replace(/^0x$/, '0')).toString(16), ...accounts],
-    pool: pool && [pool.pending, pool.queued].flatMap(Object.values).flatMap(Object.keys).length,
+    [method === 'evm_revert' ? 'revertedPool' : 'pool']: poolSize,
     pendingNonce,
     time: memory.headTime,
     header: [head.gasLimit, Number(head.number) > 0 && head.miner, head.mixHash === WORD],
     baseFee: head.baseFeePerGas,
-    notes: { message: error?.message, isNamedTime },
+    notes: { message: error?.message, isNamedTime, isNewHead, liveChanges },
   };
 }
 
@@ -110,7 +120,7 @@ async function observeBoth(name, servers, memories, step, patienceMs) {
   const sides = await Promise.all(servers.map((server, side) => observe(server, step, memories[side])));
   if (!memories[0].subscriber) return sides;
   if (isDeepStrictEqual(sides[0].blocks, sides[1].blocks)) await catchUp(memories.map(({ subscriber }) => subscriber), patienceMs);
-  return memories.map(({ subscriber, names }, side) => ({ ...sides[side], ...subscriber.take(names, EVENT_RULES[name]) }));
+  return memories.map(({ subscriber, names }, side) => ({ ...sides[side], ...subscriber.take(names, EVENT_RULES[name], sides[0].notes.isNewHead) }));
 }
 
 /**
@@ -119,7 +129,7 @@ async function observeBoth(name, servers, memories, step, patienceMs) {
  * @param {string[]} sequence
  * @param {number} patienceMs how long an event may be missing on one side
  */
-export function compare(name, sequence, patienceMs = 10_000) {
+export function compare(name, sequence, patienceMs = 60_000) {
   const began = Date.now();
   /** @type {Difference[]} */
   const differences = [];
@@ -132,15 +142,21 @@ export function compare(name, sequence, patienceMs = 10_000) {
       const [peer, ours] = await observeBoth(name, servers, memories, step, patienceMs);
       // Hardhat adds the time since a snapshot to its clock when it reverts.
       const slack = 2 * Math.ceil((Date.now() - began) / 1000) + steps.length;
+      const arePoolsApart = peer.revertedPool !== undefined && peer.revertedPool !== ours.revertedPool;
       for (const aspect of Object.keys(peer).filter((key) => key !== 'notes' && peer[key] !== undefined)) {
         if (isEqual(aspect, step, peer, ours, slack)) continue;
         if (OF_RESPONSE.includes(aspect) && peer.accepted !== ours.accepted) continue;
         if (OF_ORDER.includes(aspect) && !isDeepStrictEqual(peer.events, ours.events)) continue;
+        if (aspect === 'pendingNonce' && arePoolsApart) continue;
         if (APART.includes(aspect) && differences.some((earlier) => earlier.aspect === aspect)) continue;
         const shown = (side) => (['accepted', 'code'].includes(aspect) && side.code ? `${side.code} ${side.notes.message}` : side[aspect]);
-        differences.push({ steps: [...steps], aspect, peer: shown(peer), praline: shown(ours) });
-        if (endsSequence(aspect)) return { differences, count: steps.length };
+        // With an aspect of its own, the row about reverted logs excuses no other fault of a poll.
+        const isOfRevert = aspect === 'result' && ours.notes.liveChanges && isDeepStrictEqual(peer.result, ours.notes.liveChanges);
+        differences.push({ steps: [...steps], aspect: isOfRevert ? 'revertedLogs' : aspect, peer: shown(peer), praline: shown(ours) });
+        if (endsSequence(aspect, step)) return { differences, count: steps.length };
       }
+      // Empty pools make the chains alike again. ganache lacks the method, but its pool is empty.
+      if (arePoolsApart) await Promise.all(servers.map((server) => send(server, ['anvil_dropAllTransactions'])));
     }
     return { differences, count: steps.length };
   });

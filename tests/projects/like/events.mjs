@@ -28,6 +28,17 @@ export function describeChange(change, names) {
   return `${kind} ${place.join('.')} [${change.topics.map(Number)}] of ${origin}`;
 }
 
+/** Returns the changes of a poll without the logs whose blocks have left the chain. */
+export async function withoutRevertedLogs(server, changes) {
+  const kept = [];
+  for (const change of changes) {
+    const call = ['eth_getBlockByNumber', change.blockNumber, false];
+    const isLog = change.topics && !change.removed;
+    if (!isLog || (await send(server, call))[0].result?.hash === change.blockHash) kept.push(change);
+  }
+  return kept;
+}
+
 /** A WebSocket that notes when each event arrives, relative to the responses. */
 export class Subscriber extends EventTarget {
   #socket;
@@ -78,8 +89,9 @@ export class Subscriber extends EventTarget {
   /**
    * Returns the aspects of the new events, and forgets them.
    * @param {import('./nodes.mjs').EventRules} rules what is deterministic in the real node
+   * @param {boolean} isNewHead whether the step changed the latest block
    */
-  take(names, { ordered, timed, prompt }) {
+  take(names, { ordered, timed, prompt }, isNewHead) {
     const events = this.#events.splice(0).map(({ subscription, result, responses }) => {
       const { kind, rank } = this.#subscriptions.get(subscription);
       return { kind, rank, responses, text: `${kind} ${rank}: ${describeChange(result, names)}` };
@@ -92,7 +104,7 @@ export class Subscriber extends EventTarget {
     return {
       events: grouped.map(({ text }) => text),
       eventOrder: texts(events, ordered),
-      beforeResponse: texts(early, timed),
+      [isNewHead ? 'beforeResponse' : 'unminedBeforeResponse']: texts(early, timed),
       afterNextResponse: texts(late, prompt),
     };
   }

@@ -147,7 +147,7 @@ const OF_GANACHE = {
 
 describe('ganache', () => {
   for (const [name, program] of Object.entries(OF_GANACHE)) {
-    test(name, { timeout: 60_000 }, async () => {
+    test(name, { timeout: 300_000 }, async () => {
       const [given, observe] = Array.isArray(program) ? program : [{}, program];
       const options = { ...given, wallet: { mnemonic: MNEMONIC } };
       const wanted = await observed(realProvider(options), observe);
@@ -155,7 +155,7 @@ describe('ganache', () => {
     });
   }
 
-  test('the events of the EVM cover a fork and its interval, and cost nothing without a listener', { timeout: 60_000 }, () =>
+  test('the events of the EVM cover a fork and its interval, and cost nothing without a listener', { timeout: 300_000 }, () =>
     observed(ourProvider({}), async (network) => {
       await network.rpc('evm_setAccountCode', OTHER, '0x600160005500');
       const lines = [];

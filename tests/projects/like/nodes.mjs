@@ -9,7 +9,7 @@ import { promisify } from 'node:util';
 import { foundry, praline, root, start } from '../../clients/lib/serve.mjs';
 
 export const MNEMONIC = `${'test '.repeat(11)}junk`;
-/** @typedef {{url: string, banner?: string, stop(): Promise<unknown>, settle?(method?: string, result?: unknown): Promise<void>, breaksBatches?: boolean, hasRandomIds?: boolean}} Server */
+/** @typedef {{url: string, banner?: string, stop(): Promise<unknown>, settle?(method?: string, result?: unknown): Promise<void>, poolSize?(): number, breaksBatches?: boolean, hasRandomIds?: boolean}} Server */
 
 /** @returns {Promise<Server>} */
 export async function program(command, args) {
@@ -61,7 +61,9 @@ export const PEERS = {
       await send({ url }, ['eth_uninstallFilter', '0xfff']);
     }
     const stop = () => promisify(server.close)().finally(() => rmSync(folder, { recursive: true }));
-    return { url, settle, stop, breaksBatches: true };
+    // ganache 6 has no method that shows its pool.
+    const poolSize = () => server.provider.engine.manager.state.blockchain.pending_transactions.length;
+    return { url, settle, stop, poolSize, breaksBatches: true };
   },
 };
 

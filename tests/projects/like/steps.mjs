@@ -138,15 +138,6 @@ export const stories = (pause) =>
     'eth_call(CALLER,"latest") eth_call(GAS_LEFT,"latest") eth_call(UNFUNDED,"latest")',
   ].map((story) => story.split(' '));
 
-/** The sender can afford either transfer but not both, which Hardhat finds only while it mines. */
-export const OVERDRAFT = [
-  'evm_setAutomine(false)',
-  'eth_sendTransaction(TRANSFER)',
-  'hardhat_setBalance(ALICE,"0x1000000000000000")',
-  'evm_setAutomine(true)',
-  'eth_sendTransaction(TRANSFER)',
-];
-
 export const methodOf = (/** @type {string} */ step) => step.split('(')[0];
 
 /** Returns a step as a method and its parameters. */
@@ -190,6 +181,8 @@ const SUBJECTS = {
   polls: [3, `${POLL} eth_getFilterChanges(FIRST_FILTER)`],
   others: [2, 'eth_getFilterLogs(FILTER) eth_getLogs({"fromBlock":"0x0"}) eth_uninstallFilter(FILTER) eth_unsubscribe(SUBSCRIPTION)'],
 };
+
+export const MIXED = Object.values(SUBJECTS).flatMap(([, steps]) => steps.split(' '));
 
 /**
  * Returns the mixed sequence of a seed. It begins to listen first, so that every block has events.

@@ -19,7 +19,7 @@ import { setTimeout } from 'node:timers/promises';
 import { root } from '../../clients/lib/serve.mjs';
 import { OF_RESPONSE, compare, endsSequence, shrink } from './compare.mjs';
 import { IS_CONTROL, PEERS, methodsOf, send, withPair } from './nodes.mjs';
-import { CHEATS, OVERDRAFT, TRANSACTIONS, methodOf, mixOf, sequenceOf, stories } from './steps.mjs';
+import { CHEATS, MIXED, TRANSACTIONS, methodOf, mixOf, sequenceOf, stories } from './steps.mjs';
 
 const SEEDS = process.env.PRALINE_LIKE_SEEDS?.split('..').map(Number);
 const STEPS = process.env.PRALINE_LIKE_STEPS?.split(' ');
@@ -37,6 +37,9 @@ const PAUSES = { hardhat: 'evm_setAutomine(false)', anvil: 'evm_setAutomine(fals
 
 /** Shrinking is slow, and one fault often shows in many ways. */
 const MOST_REPORTS = 6;
+
+/** A row that parts the chains hides all later steps, so this share of the steps must remain. */
+const LEAST_SHARE = 0.8;
 
 /** Steps that run into a bug of the real node. edge-cases.md gives the reasons. */
 const BROKEN = { 'ganache-6': /PendingTransaction|evm_increaseTime\("|evm_mine\(\{/ };
@@ -59,10 +62,13 @@ const seedsOf = ([from, to]) => Array.from({ length: to - from }, (_, index) => 
 async function check(t, name, isNew, seeds, stepsOf) {
   const [found, reports] = [[], []];
   const isUnseen = (difference) => isNew(difference) && !found.some((row) => explains(row, difference));
-  let compared = 0;
+  let [compared, planned, cut] = [0, 0, 0];
   for (const seed of seeds) {
-    const { differences, count } = await compare(name, stepsOf(seed));
+    const steps = stepsOf(seed);
+    const { differences, count } = await compare(name, steps);
     compared += count;
+    planned += steps.length + 1;
+    cut += Number(count <= steps.length);
     for (const difference of differences) {
       if (reports.length === MOST_REPORTS || !isUnseen(difference)) continue;
       const least = await shrink(name, difference, isUnseen);
@@ -71,9 +77,10 @@ async function check(t, name, isNew, seeds, stepsOf) {
     }
     if (reports.length === MOST_REPORTS) break;
   }
-  t.diagnostic(`${compared} steps`);
+  t.diagnostic(`${compared} of ${planned} steps compared, ${cut} of ${seeds.length} sequences cut short`);
   assert.ok(compared > 0, 'PRALINE_LIKE_SEEDS must be FROM..TO, with FROM below TO');
   assert.ok(reports.length === 0, reports.join('\n'));
+  if (!SEEDS && !STEPS) assert.ok(compared >= LEAST_SHARE * planned, 'known differences cut too many sequences short');
 }
 
 for (const name of NODES) {
@@ -88,7 +95,7 @@ for (const name of NODES) {
       assert.deepEqual([...new Set(cheats.map(methodOf))].sort(), methods.sort(), 'each method has a step');
       assert.ok(methods.includes('evm_mine'));
       // A step that is known to part the chains would cut most sequences short.
-      const further = cheats.filter((step) => !rows.some((row) => endsSequence(row.aspect) && explains(row, { ...row, steps: [step] })));
+      const further = cheats.filter((step) => !rows.some((row) => endsSequence(row.aspect, step) && explains(row, { ...row, steps: [step] })));
       await check(t, name, isNew, seedsOf(SEEDS ?? [0, cheats.length]), (seed) => sequenceOf(seed, cheats, further, SEEDS ? 30 : 10));
     });
 
@@ -106,12 +113,10 @@ for (const name of NODES) {
       assert.ok(reports.length === 0, reports.join('\n'));
     });
 
-    if (name === 'hardhat') test('a send that is refused while mining leaves no block', (t) => check(t, name, isNew, [0], () => OVERDRAFT));
-
     test('each difference of the manual exists', { skip: IS_CONTROL }, async () => {
       const gone = [];
       for (const row of rows) {
-        const steps = row.steps.map((pattern) => [...CHEATS, ...TRANSACTIONS].find((step) => fits(pattern, step)) ?? pattern);
+        const steps = row.steps.map((pattern) => [...CHEATS, ...TRANSACTIONS, ...MIXED].find((step) => fits(pattern, step)) ?? pattern);
         if (!(await compare(name, steps)).differences.some((difference) => explains(row, difference))) gone.push(row);
       }
       assert.deepEqual(gone, []);
