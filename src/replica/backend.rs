@@ -175,6 +175,10 @@ impl Backend for Replica {
         })
     }
 
+    fn memory_shortage(&self) -> Option<String> {
+        self.0.shared.memory_shortage(&*self.0.environment)
+    }
+
     fn warnings(&self) -> Vec<String> {
         let shared = &self.0.shared;
         let clocks = shared

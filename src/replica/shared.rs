@@ -7,6 +7,7 @@ use crate::{
     branch::BranchHandle,
     chains::{ChainSet, SteadyClock},
     contact::Contact,
+    environment::{Environment, MemoryUse},
     peers::Listener,
     policy::ChainPolicy,
     siblings::Siblings,
@@ -118,6 +119,9 @@ pub(super) struct Shared {
     pub(super) listener: OnceLock<Weak<dyn Listener>>,
     /// Why pruning waited when this node last led.
     pub(super) pruning_warning: Mutex<Option<String>>,
+    /// The monotonic time until which writes do not wait for memory, because one has just waited in
+    /// vain.
+    pub(super) refuses_until_ms: std::sync::atomic::AtomicU64,
 }
 
 impl fmt::Debug for Shared {
@@ -175,6 +179,16 @@ impl Shared {
             contact: OnceLock::new(),
             listener: OnceLock::new(),
             pruning_warning: Mutex::default(),
+            refuses_until_ms: 0.into(),
+        }
+    }
+
+    /// Describes a process that would apply this chain's entries, and has no memory for more data.
+    /// A branch has no contact with other members.
+    pub(super) fn memory_shortage(&self, environment: &dyn Environment) -> Option<String> {
+        match environment.memory().filter(MemoryUse::is_full) {
+            Some(memory) => Some(format!("the node is short of memory: {memory}")),
+            None => self.contact.get()?.memory_shortage(),
         }
     }
 

@@ -10,6 +10,8 @@ mod feature_gate;
 mod json;
 mod log;
 mod member;
+#[doc(hidden)]
+pub mod memory;
 mod request;
 pub mod task;
 #[doc(hidden)]

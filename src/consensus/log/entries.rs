@@ -5,6 +5,7 @@
 
 use crate::type_config::{Entry, EntryContent};
 use praline_types::LogIndex;
+use praline_types::memory::cache_bytes;
 use std::collections::VecDeque;
 
 /// The approximate size of an entry without its payload, in bytes.
@@ -57,8 +58,11 @@ impl EntryWindow {
     /// Marks the entries before `end` as durable, and evicts the oldest ones while the limit is exceeded.
     pub fn set_durable(&mut self, end: LogIndex) {
         self.durable_end = self.durable_end.max(end);
-        while self.bytes > self.limit_bytes
-            && self.first().is_some_and(|first| first < self.durable_end)
+        let limit_bytes = match self.limit_bytes {
+            usize::MAX => usize::MAX,
+            bytes => cache_bytes(bytes).max(bytes / 16),
+        };
+        while self.bytes > limit_bytes && self.first().is_some_and(|first| first < self.durable_end)
         {
             self.pop_front();
         }

@@ -1,9 +1,10 @@
 //! Writes applied blocks and states to the archive, about once a second, on a thread of its own. The same thread
-//! deletes pruned history.
+//! deletes pruned history, and empties the archive's caches when memory is tight.
 //!
 //! A write is durable in the log. The archive only limits how much of the log a restart applies again.
 
 use praline_chain::archive::{Archive, StoreError};
+use praline_types::memory::cache_bytes;
 use std::{
     panic::resume_unwind,
     sync::{Arc, mpsc},
@@ -60,7 +61,11 @@ fn run(archive: &Archive, stopped: &mpsc::Receiver<()>) -> Result<(), StoreError
         if stopped.recv_timeout(pause) != Err(mpsc::RecvTimeoutError::Timeout) {
             return archive.flush();
         }
-        let is_due = last.elapsed() >= FLUSH_INTERVAL || archive.pending_bytes() >= EARLY_BYTES;
+        if super::memory::in_use().is_some_and(|memory| memory.is_tight()) {
+            archive.trim_caches();
+        }
+        let early_bytes = cache_bytes(EARLY_BYTES).max(LARGE_BYTES);
+        let is_due = last.elapsed() >= FLUSH_INTERVAL || archive.pending_bytes() >= early_bytes;
         if is_due && flush_if_due(archive, last.elapsed())? {
             last = Instant::now();
         }

@@ -193,6 +193,11 @@ pub trait Backend: Send + Sync + fmt::Debug + 'static {
     ) -> BoxFuture<'_, Result<RefreshReport, WriteError>> {
         self.refresh(block, false)
     }
+    /// Describes the member whose lack of memory blocks writes.
+    #[doc(hidden)]
+    fn memory_shortage(&self) -> Option<String> {
+        None
+    }
     /// Returns what an operator should look at, such as a wrong clock.
     fn warnings(&self) -> Vec<String> {
         Vec::new()

@@ -27,6 +27,11 @@ impl MemoryUse {
         self.limit - RESERVE_BYTES.clamp(self.limit / 4, self.limit / 2)
     }
 
+    /// Returns whether everything that is only kept for speed should be freed.
+    pub fn is_tight(&self) -> bool {
+        self.used >= self.usable() / 4 * 3
+    }
+
     /// Returns whether no chain may grow.
     pub fn is_full(&self) -> bool {
         self.used >= self.usable()
@@ -54,7 +59,7 @@ impl fmt::Display for MemoryUse {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "it uses {} MiB of its limit of {} MiB, and needs the rest for requests",
+            "{} MiB of its limit of {} MiB are in use, and it needs the rest for requests",
             self.used >> 20,
             self.limit >> 20
         )

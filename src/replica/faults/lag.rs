@@ -212,6 +212,10 @@ impl Backend for LaggingBackend {
         self.inner.refresh(block, is_dry)
     }
 
+    fn memory_shortage(&self) -> Option<String> {
+        self.inner.memory_shortage()
+    }
+
     fn warnings(&self) -> Vec<String> {
         self.inner.warnings()
     }

@@ -61,7 +61,7 @@ impl Producer {
             return;
         }
         // The next write gets the reason, which saves a warning at each interval.
-        if self.check_room().is_err() {
+        if self.check_room(false).is_err() {
             self.next_interval_ms = None;
         }
         self.mine_if_due().await;
@@ -186,7 +186,7 @@ impl Producer {
     async fn mine_missed(&mut self, missed: Missed, environment: &Arc<dyn Environment>) {
         let is_over = self.time_to_build();
         let mut done = 0;
-        while done < missed.count && !is_over() && self.check_room().is_ok() {
+        while done < missed.count && !is_over() && self.check_room(false).is_ok() {
             let before = self.tip_number();
             self.environment = Arc::new(BranchEnvironment {
                 node: Arc::clone(environment),

@@ -206,8 +206,11 @@ impl Producer {
                 self.postponed.extend(submission);
                 return;
             }
-            if let Err(rejection) = self.check_room() {
-                return refuse(submission, rejection);
+            if let Err(refusal) = self.check_room(!first) {
+                if let Some(submission) = submission {
+                    submission.reply.send(refusal);
+                }
+                return;
             }
             let count = left.min(plan.blocks_per_entry());
             let is_empty = self.tip_chain().is_none_or(|chain| chain.pool().is_empty());

@@ -444,8 +444,8 @@ impl Producer {
             submission.reply.send(Submitted::Rejected(rejection));
             return None;
         }
-        if !has_begun && let Err(rejection) = self.check_room_for(&submission.command) {
-            submission.reply.send(Submitted::Rejected(rejection));
+        if !has_begun && let Err(refusal) = self.check_room_for(&submission.command) {
+            submission.reply.send(refusal);
             return None;
         }
         Some(submission)

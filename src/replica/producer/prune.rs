@@ -184,9 +184,17 @@ impl Producer {
         }
     }
 
-    /// Drops the outcomes of requests that no one repeats any more, if the chain is bounded.
+    /// Drops the outcomes of requests that no one repeats any more, if the chain is bounded or
+    /// memory is tight.
     pub(super) async fn drop_outcomes_if_due(&mut self) {
-        if self.tip.is_none() || self.shared.kept_history().blocks.is_none() {
+        let is_wanted = || {
+            self.shared.kept_history().blocks.is_some()
+                || self
+                    .environment
+                    .memory()
+                    .is_some_and(|memory| memory.is_tight())
+        };
+        if self.tip.is_none() || !is_wanted() {
             return self.pruning.outcomes.clear();
         }
         let (now_ms, marks) = (self.environment.monotonic_ms(), &mut self.pruning.outcomes);

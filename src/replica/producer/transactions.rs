@@ -129,7 +129,7 @@ impl Producer {
                 let timestamp = chain.mining_timestamp(self.environment.now_ms()).ok()?;
                 chain.build_block_of(&[], timestamp, None).ok()
             });
-            let Some(built) = built.filter(|_| self.check_room().is_ok()) else {
+            let Some(built) = built.filter(|_| self.check_room(false).is_ok()) else {
                 return false;
             };
             let body = Body::Blocks(vec![built.proposal()]);

@@ -10,6 +10,7 @@ mod peers;
 
 mod pool_facts;
 pub(crate) mod prepare;
+mod shortage;
 
 use crate::{
     api::{ReadError, Unavailable, Unfinished, WriteError},
@@ -33,7 +34,7 @@ use futures::{
 };
 use praline_chain::{
     Rejection,
-    command::{Command, Extension, Outcome, Write},
+    command::{Command, Extension, Growth, Outcome, Write},
     facts::{FactKey, Speculation},
     limits::NodeLimits,
     load::LoadStep,
@@ -44,7 +45,10 @@ use praline_types::{
     ByteBudget, MemberId, RequestId,
     failpoint::{self, Failpoint},
 };
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{Arc, atomic::Ordering::Relaxed},
+    time::Duration,
+};
 use tracing::Instrument as _;
 
 /// The pause before the next attempt without a leader.
@@ -394,6 +398,9 @@ impl Router {
         command: &Arc<Command>,
         deadline_ms: u64,
     ) -> Result<(), WriteError> {
+        if command.growth() == Growth::Frees {
+            self.shared.refuses_until_ms.store(0, Relaxed);
+        }
         let mut hint = None;
         loop {
             let changed = self.log.changed();
@@ -421,6 +428,10 @@ impl Router {
                     if !was_uncertain && !maybe && self.shared.outage().is_some() {
                         let fault = unavailable(&*self.log, &self.shared, false);
                         return Err(WriteError::Unavailable(fault));
+                    }
+                    if command.growth() == Growth::Adds {
+                        self.wait_for_memory(deadline_ms, attempts.may_happen())
+                            .await?;
                     }
                     hint = leader.filter(|leader| *leader != self.log.id());
                 }

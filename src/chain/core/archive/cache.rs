@@ -2,6 +2,7 @@
 
 use crate::block::BlockRecord;
 use alloy::primitives::{B256, map::HashMap};
+use praline_types::memory::cache_bytes;
 use std::{collections::BTreeMap, sync::Arc};
 
 /// The largest number of blocks.
@@ -73,9 +74,14 @@ impl BlockCache {
                 bytes,
             },
         );
+        self.trim();
+    }
+
+    /// Evicts blocks until the cache is within its present limits.
+    pub(super) fn trim(&mut self) {
         // Decoding a large block takes long, so the last one stays in any case.
         while self.blocks.len() > MAX_BLOCKS
-            || (self.bytes > self.max_bytes && self.blocks.len() > 1)
+            || (self.bytes > cache_bytes(self.max_bytes) && self.blocks.len() > 1)
         {
             let Some((_, oldest)) = self.uses.pop_first() else {
                 return;

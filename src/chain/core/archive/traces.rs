@@ -9,6 +9,7 @@ use super::{
     store::{Batch, Store, StoreError, Table},
 };
 use alloy::primitives::Bytes;
+use praline_types::memory::cache_bytes;
 use std::{collections::BTreeMap, ops::Bound};
 
 /// The start of the keys, before the block's number.
@@ -73,9 +74,23 @@ impl Archive {
             cache.bytes -= ENTRY_BYTES + replaced.len();
         }
         let bytes = cache.bytes + ENTRY_BYTES + traces.len();
-        if bytes <= CACHE_BYTES_MAX && self.inherited_bytes.is_none() {
+        if bytes <= cache_bytes(CACHE_BYTES_MAX) && self.inherited_bytes.is_none() {
             cache.blocks.insert(number, traces);
             cache.bytes = bytes;
+        }
+    }
+
+    /// Brings the caches of this chain and of its named chains down to their present limits.
+    #[doc(hidden)]
+    pub fn trim_caches(&self) {
+        let nested = self.nested.lock().clone();
+        for archive in nested.iter().filter_map(std::sync::Weak::upgrade) {
+            archive.trim_caches();
+        }
+        self.cache.lock().trim();
+        let mut traces = self.trace_cache.lock();
+        if traces.bytes > cache_bytes(CACHE_BYTES_MAX) {
+            *traces = TraceCache::default();
         }
     }
 

@@ -27,6 +27,7 @@ use crate::archive::{
 use errors::{Failure, guarded, is_io, open_error, store_error};
 use keys::Keys;
 use parking_lot::{RwLock, RwLockWriteGuard};
+use praline_types::memory::cache_bytes;
 use read::{Snapshot, TableReader};
 use redb::{
     Builder, Database, DatabaseError, Error, ReadableDatabase, TableDefinition, TableHandle,
@@ -103,7 +104,11 @@ impl ChainStore {
         if praline_types::volatile::is_volatile(data_dir) {
             return Self::open_on(&path, move || unsynced::Unsynced::open(&file));
         }
-        let opener = move || Builder::new().set_cache_size(CACHE_BYTES).create(&file);
+        let opener = move || {
+            Builder::new()
+                .set_cache_size(page_cache_bytes())
+                .create(&file)
+        };
         let store = Self::open_with(path, Box::new(opener))?;
         // A new file is durable only when its directory is synced.
         sync_directory(data_dir).map_err(|error| OpenError::Io {
@@ -122,7 +127,7 @@ impl ChainStore {
         let opener = move || {
             let file = cow_file::CowFile::open(&file)?;
             let mut builder = Builder::new();
-            builder.set_cache_size(CACHE_BYTES);
+            builder.set_cache_size(page_cache_bytes());
             builder.create_with_backend(file)
         };
         Self::open_with(path, Box::new(opener))
@@ -135,7 +140,7 @@ impl ChainStore {
     ) -> Result<Self, OpenError> {
         let opener = move || {
             let mut builder = Builder::new();
-            builder.set_cache_size(CACHE_BYTES);
+            builder.set_cache_size(page_cache_bytes());
             builder.create_with_backend(file()?)
         };
         Self::open_with(name.to_owned(), Box::new(opener))
@@ -331,4 +336,10 @@ impl Store for ChainStore {
             })
         })
     }
+}
+
+/// Returns the size of redb's cache. It cannot change while a file is open, so it keeps room for
+/// the upper levels of the trees.
+fn page_cache_bytes() -> usize {
+    cache_bytes(CACHE_BYTES).max(CACHE_BYTES / 4)
 }

@@ -7,6 +7,7 @@ use super::{
 };
 use alloy::primitives::{Address, Bytes, Log, U256};
 use praline_chain_core::{Chain, archive::Archive, block::BlockRecord, cancel::CancelFlag};
+use praline_types::memory::TraceShare;
 use praline_types::{ByteBudget, Reservation};
 use revm::{
     Inspector,
@@ -71,6 +72,8 @@ pub struct TraceMemory {
     /// The size of the state in it.
     state_bytes: Cell<usize>,
     reservation: RefCell<Option<Reservation>>,
+    /// The same bytes in the budget of the whole process.
+    share: RefCell<TraceShare>,
     /// The node's kept replays, and the archive of the request's chain.
     replays: Option<(Arc<KeptReplays>, Weak<Archive>)>,
     /// The one of the traced block, and the chain on which a fork collects its guesses.
@@ -85,6 +88,7 @@ impl TraceMemory {
             bytes: Cell::new(0),
             state_bytes: Cell::new(0),
             reservation: RefCell::default(),
+            share: RefCell::default(),
             replays: None,
             kept: RefCell::default(),
         }
@@ -114,6 +118,7 @@ impl TraceMemory {
             *reservation = self.budget.reserve(more);
             reservation.is_some()
         };
+        let is_grown = is_grown && self.share.borrow_mut().grow(more);
         if is_grown {
             self.bytes.set(has + more);
         }

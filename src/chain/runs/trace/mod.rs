@@ -116,7 +116,9 @@ pub enum TraceError {
         limit: usize,
     },
     /// Other traces use the memory for traces.
-    #[error("other traces take the memory of this node: repeat the request later, or ask for less")]
+    #[error(
+        "other traces take the memory of this node, or it has too little for this one: repeat the request later, ask for less, or give the node more memory"
+    )]
     Busy,
     /// The transaction cannot be executed on this state.
     #[error("tracing failed: {0}")]

@@ -228,7 +228,9 @@ async fn route(
         Method::GET if opens_websocket(&request, shared) => {
             open_websocket(request, endpoint, caller, shared, link)
         }
-        Method::GET | Method::HEAD if request.uri().path() == READY => ready(shared),
+        Method::GET | Method::HEAD if request.uri().path() == READY => {
+            ready(shared, request.uri().query())
+        }
         Method::GET | Method::HEAD if request.uri().path() == METRICS => metrics(shared),
         Method::GET | Method::HEAD if request.uri().path().starts_with(beacon::PREFIX) => {
             serve_beacon(&request, &endpoint, &caller).await

@@ -16,14 +16,19 @@ pub(super) const METRICS: &str = "/metrics";
 /// The path of the readiness probe.
 pub(super) const READY: &str = "/readyz";
 
+/// The query for load balancers. A shortage concerns all members, which still serve reads and
+/// resets.
+const WITHOUT_MEMORY: &str = "exclude=memory";
+
 const OPENMETRICS: HeaderValue =
     HeaderValue::from_static("application/openmetrics-text; version=1.0.0; charset=utf-8");
 
 /// The maximum number of entries by which a ready node may lag.
 const READY_LAG_MAX: u64 = 100;
 
-/// Reports whether the node can serve reads and writes: it must have a majority, a leader, and few entries left to apply.
-pub(super) fn ready(shared: &Shared) -> Response<Parts> {
+/// Reports whether the node can serve reads and writes: it must have a majority, a leader, few
+/// entries left to apply, and memory.
+pub(super) fn ready(shared: &Shared, query: Option<&str>) -> Response<Parts> {
     let status = shared.main().backend.status();
     let lag = status.commit_index.saturating_sub(status.applied_index);
     let node = &shared.main().node;
@@ -37,6 +42,14 @@ pub(super) fn ready(shared: &Shared) -> Response<Parts> {
         text(StatusCode::SERVICE_UNAVAILABLE, "no leader is known\n")
     } else if lag > READY_LAG_MAX || lacks_filters(shared) {
         text(StatusCode::SERVICE_UNAVAILABLE, "catching up\n")
+    } else if query != Some(WITHOUT_MEMORY)
+        && let Some(shortage) = shared.main().backend.memory_shortage()
+    {
+        plain(
+            StatusCode::SERVICE_UNAVAILABLE,
+            format!("writes are blocked, because {shortage}\n").into(),
+            Some(TEXT),
+        )
     } else {
         text(StatusCode::OK, "ready\n")
     }
