@@ -138,7 +138,7 @@ impl Chain {
     /// Builds a new chain, and the changes that its genesis block makes in an empty archive.
     pub fn genesis(spec: Arc<spec::ChainSpec>) -> (Self, archive::StateChanges) {
         let (block, state, diff) = spec::genesis::genesis(&spec);
-        let chain = Self {
+        let mut chain = Self {
             genesis_hash: block.hash,
             fork: None,
             hashes: std::iter::once((block.header.number, block.hash)).collect(),
@@ -168,6 +168,7 @@ impl Chain {
             },
             spec,
         };
+        chain.follow_logged_habits();
         let changes = archive::StateChanges {
             version: 0,
             revert: None,

@@ -28,6 +28,13 @@ impl Chain {
         self.spec.local().habits
     }
 
+    /// Copies the logged habits into the spec. This must follow whatever replaces either of them.
+    pub(crate) fn follow_logged_habits(&mut self) {
+        if self.spec.local().habits_in_force != self.appendix.habits {
+            Arc::make_mut(&mut self.spec).local_mut().habits_in_force = self.appendix.habits;
+        }
+    }
+
     /// Returns the entry that puts this node's habits in force for the next blocks, which are `imported` or mined.
     #[doc(hidden)]
     pub fn unlogged_habits(&self, imported: &[Arc<ImportedBlock>]) -> Option<Extension> {

@@ -420,6 +420,7 @@ impl Chain {
             Extension::SetHabits(habits) => chain.appendix.habits = *habits,
             Extension::SetDefaultGasPrice(price) => chain.appendix.default_gas_price = Some(*price),
         }
+        chain.follow_logged_habits();
         chain.stay_new(self, extension);
         changes.version = chain.version;
         Ok(applied)

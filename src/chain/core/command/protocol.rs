@@ -219,6 +219,7 @@ fn of_habits(habits: LoggedHabits) -> Requirement {
         reverts_gas_limit,
         keeps_first_base_fee,
         reuses_snapshot_ids,
+        skips_mocked_system_calls,
     } = habits;
     let protocols = [
         (time_goes_back, 6),
@@ -228,6 +229,7 @@ fn of_habits(habits: LoggedHabits) -> Requirement {
         (reverts_gas_limit, 6),
         (keeps_first_base_fee, 6),
         (reuses_snapshot_ids, 7),
+        (skips_mocked_system_calls, 7),
     ];
     let needed = protocols
         .into_iter()

@@ -29,7 +29,8 @@ pub mod overlay_database;
 pub mod precompiles;
 #[doc(hidden)]
 pub mod strict;
-mod system_calls;
+#[doc(hidden)]
+pub mod system_calls;
 
 /// Limits the time and the memory for executing a block while it is built.
 pub mod time_limit {

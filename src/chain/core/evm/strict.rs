@@ -145,6 +145,7 @@ where
 #[derive(Clone, Copy, Debug)]
 pub(super) struct StrictRules {
     is_strict: bool,
+    skips_mocks: bool,
     /// Whether SSTORE has the gas cost of EIP-1283.
     has_net_gas: bool,
     l2: L2Rules,
@@ -155,6 +156,7 @@ impl StrictRules {
         let is_strict = validation.is_import();
         Self {
             is_strict,
+            skips_mocks: !is_strict && spec.local().habits_in_force.skips_mocked_system_calls,
             has_net_gas: is_strict && has_net_gas(spec, rules),
             l2: spec.forks.l2(),
         }
@@ -171,6 +173,7 @@ pub(super) struct BlockEvm<'a, 'd, 'w> {
     /// disables that. Contracts see the one of `inner`.
     block: BlockEnv,
     is_strict: bool,
+    skips_mocks: bool,
     l2: L2Rules,
     /// The next transaction as it was signed, which alloy-evm's executor does not pass on.
     pub(super) signed: Option<Arc<SignedTransaction>>,
@@ -201,6 +204,7 @@ impl<'a, 'd, 'w> BlockEvm<'a, 'd, 'w> {
             database,
             block,
             is_strict: rules.is_strict,
+            skips_mocks: rules.skips_mocks,
             l2: rules.l2,
             signed: None,
             l2_receipt: None,
@@ -273,8 +277,13 @@ impl<'a, 'w> Evm for BlockEvm<'a, '_, 'w> {
         contract: Address,
         data: Bytes,
     ) -> Result<ResultAndState, Self::Error> {
-        let known =
-            system_calls::without_evm(&mut self.database(), self.inner.block(), contract, &data);
+        let known = system_calls::without_evm(
+            &mut self.database(),
+            self.inner.block(),
+            contract,
+            &data,
+            self.skips_mocks,
+        );
         if let Some(outcome) = known.map_err(ErasedError::new)? {
             return Ok(outcome);
         }

@@ -5,7 +5,7 @@
 //! these calls would cost more than a transfer.
 //!
 //! *Invariant.* The block is the one that the EVM computes. A contract with another code than that of its EIP, and one
-//! with stored requests, is left to the EVM.
+//! with stored requests, is left to the EVM, unless the chain skips mocks.
 
 use super::overlay_database::{DatabaseError, OverlayDatabase};
 use crate::spec::genesis::consolidation_code;
@@ -20,7 +20,7 @@ use alloy::{
             BUILDER_EXIT_CONTRACT_ADDRESS, BUILDER_EXIT_CONTRACT_CODE,
         },
     },
-    primitives::{Address, B256, U256, keccak256},
+    primitives::{Address, B256, KECCAK256_EMPTY, U256, keccak256},
 };
 use revm::context::{
     BlockEnv,
@@ -62,6 +62,14 @@ static CONTRACTS: LazyLock<[(Address, B256); 7]> = LazyLock::new(|| {
     ]
 });
 
+/// Returns whether a system contract has other code than its EIP's. The one for block hashes never
+/// counts, because anvil calls it too, and some networks have their own.
+pub fn is_mocked(contract: Address, code_hash: B256) -> bool {
+    contract != HISTORY_STORAGE_ADDRESS
+        && code_hash != KECCAK256_EMPTY
+        && !CONTRACTS.contains(&(contract, code_hash))
+}
+
 /// Makes a system call and writes its changes to the database. Returns `None`, and changes nothing, if the EVM must
 /// make it.
 pub(super) fn without_evm(
@@ -69,7 +77,14 @@ pub(super) fn without_evm(
     block: &BlockEnv,
     contract: Address,
     data: &[u8],
+    skips_mocks: bool,
 ) -> Result<Option<ResultAndState>, DatabaseError> {
+    if skips_mocks
+        && let Some(account) = database.overlay.read_account(contract)?
+        && is_mocked(contract, account.code_hash)
+    {
+        return Ok(Some(empty_success()));
+    }
     // A witness lists what the contract's code reads.
     if database.accesses.is_some() {
         return Ok(None);
@@ -108,7 +123,11 @@ pub(super) fn without_evm(
             }
         }
     }
-    Ok(Some(ResultAndState::new(
+    Ok(Some(empty_success()))
+}
+
+fn empty_success() -> ResultAndState {
+    ResultAndState::new(
         ExecutionResult::Success {
             reason: SuccessReason::Stop,
             gas: ResultGas::default(),
@@ -117,7 +136,7 @@ pub(super) fn without_evm(
         },
         // The changes are in the database already.
         revm::state::EvmState::default(),
-    )))
+    )
 }
 
 fn write(

@@ -129,6 +129,7 @@ impl Chain {
         }
         changes.version = next.version;
         let answers = next.record_outcomes(entry, &outcome);
+        next.follow_logged_habits();
         Ok(Applied {
             chain: next,
             changes,

@@ -451,6 +451,7 @@ impl Chain {
             fork: base.map(|base| Arc::new(Fork::new(base, spec))),
         };
         chain.follow_adopted();
+        chain.follow_logged_habits();
         archive.resume(&chain);
         Ok(chain)
     }

@@ -55,6 +55,9 @@ pub struct LoggedHabits {
     /// Whether the next snapshot after a revert gets the id of the reverted one.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub reuses_snapshot_ids: bool,
+    /// Whether a block leaves out the system call of a contract that a test has replaced by a mock.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub skips_mocked_system_calls: bool,
 }
 
 /// How calls and estimates treat the base fee.
@@ -81,6 +84,7 @@ impl Habits {
             reverts_gas_limit: false,
             keeps_first_base_fee: false,
             reuses_snapshot_ids: false,
+            skips_mocked_system_calls: false,
         },
         names_past_times: false,
         increase_adds_to_step: false,

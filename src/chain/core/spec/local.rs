@@ -3,7 +3,11 @@
 //! The released API has these values in [`ChainSpec`]. The program keeps them beside the spec, and converts where it
 //! meets that API. They are neither stored nor in the config's digest, and no log entry depends on them.
 
-use super::{ChainSpec, habits::Habits, history::HistoryOptions};
+use super::{
+    ChainSpec,
+    habits::{Habits, LoggedHabits},
+    history::HistoryOptions,
+};
 use std::{path::PathBuf, sync::Arc};
 
 /// The settings of one node's config.
@@ -21,6 +25,10 @@ pub struct LocalOptions {
     /// The habits of the node that this one imitates.
     #[doc(hidden)]
     pub habits: Habits,
+    /// A copy of the habits in the chain's log, because the EVM sees only the spec. No config sets
+    /// it.
+    #[doc(hidden)]
+    pub habits_in_force: LoggedHabits,
     /// The base fee that the user has chosen, in wei. It applies again after a dump is loaded.
     #[doc(hidden)]
     pub chosen_base_fee: Option<u64>,

@@ -13,6 +13,7 @@ use super::{
     kept::{BLOCK_BYTES_MAX, KeptReplay},
     limits::{LimitedInspector, RecordedSize, TraceLimits},
 };
+use alloy::eips::eip4788::BEACON_ROOTS_ADDRESS;
 use alloy::{
     consensus::{Transaction as _, TxReceipt as _},
     primitives::{Address, U256},
@@ -25,6 +26,7 @@ use alloy_evm::{
         dao_fork::{DAO_HARDFORK_ACCOUNTS, DAO_HARDFORK_BENEFICIARY},
     },
 };
+use praline_chain_core::evm::system_calls::is_mocked;
 use praline_chain_core::{
     Chain,
     block::ReceiptRecord,
@@ -96,10 +98,19 @@ impl<'a> Replay<'a> {
         // Only forks have non-zero beacon roots, and there the system calls never write zero.
         let root = block.header.parent_beacon_block_root;
         database.overwrite(root.is_some_and(|root| !root.is_zero()));
+        let skips_root = root.is_some()
+            && block.spec.local().habits_in_force.skips_mocked_system_calls
+            && read(&mut database, BEACON_ROOTS_ADDRESS)?
+                .is_some_and(|account| is_mocked(BEACON_ROOTS_ADDRESS, account.code_hash));
         let none: AnyInspector<'_, 'a> = &mut NoOpInspector;
         let evm = EthEvmBuilder::new(database, self.environment.clone()).inspector(none);
         let mut evm = self.l2.prepare(evm.build());
-        let outcome = SystemCaller::new(rules).apply_pre_execution_changes(block.header, &mut evm);
+        let mut caller = SystemCaller::new(rules);
+        let outcome = if skips_root {
+            caller.apply_blockhashes_contract_call(block.header.parent_hash, &mut evm)
+        } else {
+            caller.apply_pre_execution_changes(block.header, &mut evm)
+        };
         self.database = evm.into_inner().ctx.journaled_state.database;
         self.database.overwrite(false);
         outcome.map_err(|error| TraceError::Execution(error.to_string()))

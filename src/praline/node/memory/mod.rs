@@ -17,10 +17,11 @@ use std::{
 };
 use system::MemoryLimits;
 
-/// The memory divided by this is for named chains. The rest is for the main chain, the log and the requests.
+/// The memory divided by this is for named chains. The rest is for the main chain, the log and the
+/// requests.
 const CHAINS_SHARE: u64 = 4;
-/// In a process below [`SMALL_PROCESS_BYTES`], the reserve and the caches take most of the memory. Named chains get only
-/// this share there, so that a full budget leaves room for the main chain.
+/// In a process below [`SMALL_PROCESS_BYTES`], the reserve and the caches take most of the memory.
+/// Named chains get only this share there, so that a full budget leaves room for the main chain.
 const SMALL_CHAINS_SHARE: u64 = 10;
 const SMALL_PROCESS_BYTES: u64 = 1 << 30;
 /// The memory divided by this is for branches, and as much for the snapshots of a chain.

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 /// The memory that a system is taken to have if it does not tell.
 const ASSUMED_BYTES: u64 = 8 << 30;
-/// The room that must stay free below a `ulimit`, for the work that each thread has begun. Beyond some threads, the
-/// others only wait.
+/// The room that must stay free below a `ulimit`, for the work that each thread has begun. Beyond
+/// some threads, the others only wait.
 const UNMAPPED_BYTES_PER_THREAD: u64 = 5 << 20;
 const WORKING_THREADS_MAX: u64 = 22;
 
@@ -105,7 +105,8 @@ fn under_ulimit(status: &str, resident: u64, usable: u64) -> u64 {
     let rooms = limits.filter_map(|(label, limit)| {
         Some(limit.saturating_sub(bytes_after(label, status)? + margin))
     });
-    // The allocator's first arena is mapped as a whole, which must not keep an empty node from writing.
+    // The allocator's first arena is mapped as a whole, which must not keep an empty node from
+    // writing.
     usable
         .saturating_sub(rooms.min().unwrap_or(usable))
         .clamp(resident, resident + usable / 2)

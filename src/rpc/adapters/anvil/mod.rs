@@ -29,6 +29,7 @@ pub(super) static PERSONA: Persona = Persona {
         habits.dumps_cleared_slots = true;
         habits.logged.keeps_first_base_fee = true;
         habits.logged.reverts_gas_limit = true;
+        habits.logged.skips_mocked_system_calls = true;
         habits.keeps_named_time = true;
         habits.senders_may_have_code = true;
         habits.creates_without_data = true;

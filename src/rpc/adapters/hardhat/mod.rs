@@ -32,6 +32,7 @@ pub(super) static PERSONA: Persona = Persona {
         let mut habits = Habits::NONE;
         habits.logged.has_hardhats_randomness = true;
         habits.logged.reverts_gas_limit = true;
+        habits.logged.skips_mocked_system_calls = true;
         habits.keeps_named_time = true;
         habits.senders_may_have_code = true;
         habits.pools_underpriced = true;
