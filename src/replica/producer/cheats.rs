@@ -38,10 +38,17 @@ impl Producer {
                 return;
             }
         };
-        if matches!(
-            cheat,
-            Cheat::SetIntervalMining { .. } | Cheat::SetMixedMining { .. }
-        ) {
+        let (automine, interval_ms) = (
+            chain.settings().automine,
+            chain.settings().interval_mining_ms,
+        );
+        let only_adds_automine = !automine && cheat == Cheat::SetMixedMining { interval_ms };
+        if !only_adds_automine
+            && matches!(
+                cheat,
+                Cheat::SetIntervalMining { .. } | Cheat::SetMixedMining { .. }
+            )
+        {
             // The new interval counts from now, and not from the last block.
             self.next_interval_ms = None;
         }
