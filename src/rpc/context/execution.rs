@@ -1,5 +1,6 @@
 //! Prepares the EVM for a call at a block.
 
+use super::call::Call;
 use crate::protocol::{error::RpcError, limits::CallGas};
 use alloy::{consensus::Header, eips::BlockId, primitives::B256};
 use praline_chain::{
@@ -8,6 +9,15 @@ use praline_chain::{
     state::{StateError, StateRead},
     view::View,
 };
+
+/// Returns the limit on the gas of a call that may name its own.
+pub(crate) fn call_gas(call: &Call, named_gas: Option<u64>) -> CallGas {
+    let mut limit = call.node.limits.call_gas.of(call.group());
+    if call.node.conventions.grants_call_gas && limit.takes_any_block && !limit.is_fixed {
+        limit.least = limit.least.max(named_gas.unwrap_or(0));
+    }
+    limit
+}
 
 /// Returns the hash of a block for BLOCKHASH; zero if there is none.
 pub(crate) fn block_hash_in(view: &View, number: u64) -> Result<B256, StateError> {

@@ -2,7 +2,7 @@
 
 use super::{
     call::Call,
-    execution::at,
+    execution::{at, call_gas},
     meter,
     report::{failed_calls::FailedCall, narration::explanation},
     traces::{find_transaction, run_traced, with_block},
@@ -43,8 +43,9 @@ pub(crate) async fn of_call(
     id: BlockId,
 ) -> Result<Option<StackTrace>, RpcError> {
     let lookup = call.lookup();
-    run_traced(call, None, move |view, limits, server| {
-        let frame = at(view, id, server.call_gas, |context| {
+    let call_gas = call_gas(call, traced.request.gas);
+    run_traced(call, None, move |view, limits, _| {
+        let frame = at(view, id, call_gas, |context| {
             Ok(failed_run::of_call(context, &traced, limits)?)
         })?;
         Ok(frame.map(|frame| explain(&frame, &lookup.project(view))))

@@ -7,7 +7,7 @@
 use crate::{
     context::{
         call::{Call, RpcResult},
-        execution::at,
+        execution::{at, call_gas},
         traces::{
             Tolerance, find_block, find_transaction, run_traced, trace_mined, with_block,
             with_calls,
@@ -202,8 +202,13 @@ async fn traced_calls(
     calls: Vec<(TracedCall, parity::TraceTypes)>,
     single: bool,
 ) -> RpcResult {
-    let (traced, console) = run_traced(call, None, move |view, limits, server| {
-        at(view, id.unwrap_or_default(), server.call_gas, |context| {
+    let named_gas = calls
+        .iter()
+        .filter_map(|(traced, _)| traced.request.gas)
+        .max();
+    let call_gas = call_gas(call, named_gas);
+    let (traced, console) = run_traced(call, None, move |view, limits, _| {
+        at(view, id.unwrap_or_default(), call_gas, |context| {
             let WithConsole {
                 result: results,
                 console,

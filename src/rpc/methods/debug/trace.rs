@@ -255,10 +255,11 @@ async fn trace_call(
     };
     let asked = complete_call(&call, asked, id).await?;
     let timeout = timeout(&config.trace)?;
-    let traced = run_traced(&call, timeout, move |view, limits, server| {
+    let call_gas = execution::call_gas(&call, asked.request.gas);
+    let traced = run_traced(&call, timeout, move |view, limits, _| {
         let tracer = &config.trace.tracer;
         if is_pending(id) {
-            return execution::at(view, id, server.call_gas, |context| {
+            return execution::at(view, id, call_gas, |context| {
                 Ok(trace::trace_call(context, &asked, None, tracer, limits)?)
             });
         }
@@ -266,7 +267,7 @@ async fn trace_call(
         let at = view.block_and_state(id)?;
         let header = &at.block.header;
         let state = at.state.as_ref();
-        with_context(view, header, state, server.call_gas, |context| {
+        with_context(view, header, state, call_gas, |context| {
             let Some(index) = config.tx_index else {
                 return Ok(trace::trace_call(context, &asked, None, tracer, limits)?);
             };

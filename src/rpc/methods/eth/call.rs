@@ -4,7 +4,7 @@ use super::call_defaults;
 use crate::{
     context::{
         call::{Call, RpcResult},
-        execution::at,
+        execution::{at, call_gas},
         failures::report_call,
         meter,
         report::{narration::with_names, printer::CAN_PRINT},
@@ -62,7 +62,7 @@ async fn run_at<T: Send + 'static>(
     named_gas: Option<u64>,
     run: impl FnOnce(&CallContext<'_>) -> Result<T, RpcError> + Send + 'static,
 ) -> Result<T, RpcError> {
-    let call_gas = call_defaults::call_gas(call, named_gas);
+    let call_gas = call_gas(call, named_gas);
     call.run_on_view(move |view| at(view, id, call_gas, run))
         .await
 }
@@ -80,12 +80,9 @@ async fn run_low_gas(
         return Ok(None);
     }
     let view = call.view().await?;
-    let result = at(
-        &view,
-        id,
-        call_defaults::call_gas(call, request.gas),
-        |context| Ok(call::call_briefly(context, request, state)),
-    )?;
+    let result = at(&view, id, call_gas(call, request.gas), |context| {
+        Ok(call::call_briefly(context, request, state))
+    })?;
     Ok(result.transpose()?)
 }
 
@@ -157,6 +154,14 @@ async fn estimate_gas(
         (request.max_fee_per_gas, request.max_priority_fee_per_gas) = (None, None);
     }
     let id = id.unwrap_or(BlockId::pending());
+    if request.gas.is_none() && id.is_latest() {
+        // The transaction will be in the next block, which may have more gas than the latest one.
+        let chain = call.chain().await?;
+        let next_gas = chain.spec().gas_in_block(chain.settings().block_gas_limit);
+        let is_raised =
+            block.is_none() && next_gas > chain.spec().gas_in_block(chain.head().header.gas_limit);
+        request.gas = is_raised.then_some(next_gas);
+    }
     let block = match block {
         None if id.is_pending() => call.backend.local().lowered_fee_for(&request),
         block => block,

@@ -2,7 +2,7 @@
 
 use crate::{
     context::{call::Call, execution::at},
-    protocol::{error::RpcError, limits::CallGas},
+    protocol::error::RpcError,
 };
 use alloy::{
     eips::{BlockId, eip7825::MAX_TX_GAS_LIMIT_OSAKA},
@@ -25,15 +25,6 @@ pub(super) async fn check_call(call: &Call, request: &TransactionRequest) -> Res
         ))),
         None => Ok(()),
     }
-}
-
-/// Returns the limit on the gas of a call that may name its own.
-pub(super) fn call_gas(call: &Call, named_gas: Option<u64>) -> CallGas {
-    let mut limit = call.node.limits.call_gas.of(call.group());
-    if call.node.conventions.grants_call_gas && limit.takes_any_block && !limit.is_fixed {
-        limit.least = limit.least.max(named_gas.unwrap_or(0));
-    }
-    limit
 }
 
 /// Gives a request without `from` the node's default sender, if it has one.
