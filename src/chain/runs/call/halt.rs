@@ -16,6 +16,7 @@ const STACK_LIMIT: usize = 1024;
 #[non_exhaustive]
 #[allow(missing_docs)] // `HALT_NAMES` describes each one
 pub enum HaltKind {
+    OutOfGas,
     InvalidOpcode,
     StackUnderflow,
     StackOverflow,
@@ -30,7 +31,8 @@ pub enum HaltKind {
 
 /// Released types and dumps hold a halt as geth's text. This table encodes and decodes that text,
 /// so the two cannot drift apart.
-const HALT_NAMES: [(HaltKind, &str); 10] = [
+const HALT_NAMES: [(HaltKind, &str); 11] = [
+    (HaltKind::OutOfGas, "out of gas"),
     (HaltKind::InvalidOpcode, "invalid opcode"),
     (HaltKind::StackUnderflow, "stack underflow"),
     (HaltKind::StackOverflow, "stack limit reached"),
@@ -125,7 +127,7 @@ pub(crate) fn halt_message(reason: &HaltReason, last: LastStep) -> String {
         }
         HaltReason::OutOfFunds => (HaltKind::InsufficientBalance, String::new()),
         HaltReason::PrecompileErrorWithContext(problem) => return problem.clone(),
-        HaltReason::OutOfGas(_) => return "out of gas".to_owned(),
+        HaltReason::OutOfGas(_) => (HaltKind::OutOfGas, String::new()),
         HaltReason::PrecompileError => return "precompile failed".to_owned(),
         HaltReason::NonceOverflow => return "nonce uint64 overflow".to_owned(),
         HaltReason::CreateContractStartingWithEF => {

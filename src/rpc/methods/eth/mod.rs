@@ -10,6 +10,7 @@ mod config;
 mod deposits;
 pub(crate) mod fees;
 pub(crate) mod filters;
+mod gas_key;
 mod net;
 mod sign;
 mod simulate;

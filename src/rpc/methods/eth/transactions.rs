@@ -2,6 +2,7 @@
 
 use super::{
     deposits::{self, Sent},
+    gas_key::{self, SentWithGasKey},
     txpool, waiting,
 };
 use crate::{
@@ -272,8 +273,12 @@ async fn write_of(call: &Call, sent: Sent) -> Result<Write, RpcError> {
     Ok(Write::Unsigned(Box::new(request)))
 }
 
-async fn send(call: Call, sent: Sent) -> RpcResult {
-    submitted(&call, write_of(&call, sent).await?).await
+async fn send(call: Call, request: SentWithGasKey) -> RpcResult {
+    let mut hash = submit(&call, write_of(&call, request.sent).await?).await;
+    if request.has_gas_limit_key {
+        hash = Box::pin(gas_key::explain(&call, hash)).await;
+    }
+    Ok(Json::data(hash?))
 }
 
 /// Sends a transaction of a locked account with its passphrase. The account stays locked.
