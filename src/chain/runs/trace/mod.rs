@@ -74,7 +74,7 @@ pub use limits::{Stopwatch, TraceLimits, TraceMemory};
 pub use prestate::PrestateTracerOptions;
 pub use recorded::{RecordedBlock, write_traced};
 pub(crate) use replay::replay_to;
-pub use struct_log::{StructLogForm, StructLogOptions};
+pub use struct_log::{StepOptions, StructLogForm, StructLogOptions};
 pub use tracer::TracerOptions;
 
 /// The error of a trace, with geth's message.

@@ -53,6 +53,17 @@ pub struct StructLogOptions {
     pub form: StructLogForm,
 }
 
+/// Further options, for which the released [`StructLogOptions`] has no fields.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct StepOptions {
+    /// Whether an entry leaves out a memory that equals that of the entry before.
+    pub only_changed_memory: bool,
+    /// Whether the outermost frame has the depth 0 instead of 1.
+    pub has_depth_zero: bool,
+}
+
 /// The form of the entries.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum StructLogForm {
@@ -85,6 +96,9 @@ impl StructLogForm {
 #[derive(Clone, Debug, Default)]
 pub(super) struct StructLogger {
     options: StructLogOptions,
+    step_options: StepOptions,
+    /// The memory that was written last, if entries have only changed memory.
+    last_memory: Vec<u8>,
     /// The entries, separated by commas.
     out: String,
     /// The unfinished last entry.
@@ -113,9 +127,10 @@ struct OpenEntry {
 }
 
 impl StructLogger {
-    pub(super) fn new(options: StructLogOptions) -> Self {
+    pub(super) fn new(options: StructLogOptions, step_options: StepOptions) -> Self {
         Self {
             options,
+            step_options,
             ..Self::default()
         }
     }
@@ -166,7 +181,7 @@ impl StructLogger {
             slot: None,
             written: None,
         };
-        let depth = self.refunds.len();
+        let depth = self.refunds.len() - usize::from(self.step_options.has_depth_zero);
         let out = &mut self.out;
         if !out.is_empty() {
             out.push(',');
@@ -198,7 +213,12 @@ impl StructLogger {
         if self.options.enable_memory {
             // geth leaves out an empty memory, at which Truffle's debugger stops.
             let memory = interpreter.memory.slice(0..interpreter.memory.size());
-            write_memory(out, &memory, self.options.form);
+            if !self.step_options.only_changed_memory {
+                write_memory(out, &memory, self.options.form);
+            } else if self.last_memory != *memory {
+                write_memory(out, &memory, self.options.form);
+                self.last_memory = memory.to_vec();
+            }
         }
         let returned = interpreter.return_data.buffer();
         if self.options.enable_return_data && !returned.is_empty() {
