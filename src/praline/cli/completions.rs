@@ -19,7 +19,9 @@ fn with_choices(arg: clap::Arg) -> clap::Arg {
             .iter()
             .map(|fork| fork.name())
             .collect(),
-        Some("like") => vec!["anvil", "ganache", "hardhat"],
+        Some("like") => praline_rpc::Persona::all()
+            .map(|persona| persona.name)
+            .collect(),
         _ => return arg,
     };
     arg.value_parser(choices)

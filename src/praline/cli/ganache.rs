@@ -79,7 +79,13 @@ fn long(word: &str, later: &[&str]) -> Option<Translated> {
             .copied()
             .filter(|next| attached.is_none() && matches!(*next, "true" | "false"));
         let is_on = (attached.or(next) != Some("false")) != is_negated;
-        let words = Vec::from_iter((is_on == (option.kind == Kind::Switch)).then_some(flag));
+        // All other switches are off by default, whichever node is imitated.
+        let off = (flag == "--vm-errors-on-rpc-response").then(|| "--no-vm-errors".to_owned());
+        let words = Vec::from_iter(
+            (is_on == (option.kind == Kind::Switch))
+                .then_some(flag)
+                .or(off),
+        );
         return Some(Translated {
             words,
             used: next.iter().len(),

@@ -2,12 +2,8 @@
 
 use super::{CliError, flags::random_phrase};
 use crate::{config::Settings, node::clock};
-use praline_rpc::{Like, Persona};
+use praline_rpc::Persona;
 use std::{env, ffi::OsString, path::Path};
-
-fn personas() -> impl Iterator<Item = &'static Persona> {
-    Like::ALL.into_iter().map(Like::persona)
-}
 
 /// Returns the words of the command line, with `--like` for a program that is called `anvil` or `ganache`.
 pub(super) fn arguments() -> Vec<OsString> {
@@ -19,11 +15,21 @@ pub(super) fn arguments() -> Vec<OsString> {
     let name = words
         .first()
         .and_then(|program| Path::new(program).file_stem()?.to_str());
-    let persona = name.and_then(|name| personas().find(|persona| persona.programs.contains(&name)));
+    let persona =
+        name.and_then(|name| Persona::all().find(|persona| persona.programs.contains(&name)));
     // Commands such as `ganache instances list` do not have the flag.
     let starts = (words.get(1)).is_none_or(|word| word.to_string_lossy().starts_with('-'));
     if let Some(persona) = persona.filter(|_| starts && flag_in(&words).is_none()) {
         words.insert(1, format!("--like={}", persona.name).into());
+    }
+    // anvil's `-s` is the interval of dumps, which means nothing without a file for them.
+    let names_dump = |word: &OsString| word.to_string_lossy().contains("-state");
+    let persona = flag_in(&words).and_then(|name| Persona::named(&name));
+    if persona.is_some_and(|persona| persona.starts_like_ganache)
+        && !words.iter().any(names_dump)
+        && let Some(word) = words.iter_mut().find(|word| *word == "-s")
+    {
+        *word = "--seed".into();
     }
     words
 }
@@ -34,7 +40,7 @@ pub(super) fn version(words: &[OsString]) -> Option<String> {
         .iter()
         .find(|word| *word == "--version" || *word == "-V")?;
     let name = flag_in(words).or_else(|| env::var("PRALINE_LIKE").ok())?;
-    let theirs = personas().find(|persona| persona.name == name)?;
+    let theirs = Persona::named(&name)?;
     Some(format!(
         "{}\n{}praline {}",
         theirs.version,
@@ -85,7 +91,7 @@ pub(super) fn add_defaults_of_new_chain(
     is_restored: bool,
 ) -> Result<(), CliError> {
     let name = settings.get("server.like").and_then(|value| value.as_str());
-    let Some(persona) = personas().find(|persona| Some(persona.name) == name) else {
+    let Some(persona) = name.and_then(Persona::named) else {
         return Ok(());
     };
     let (flag, origin, mut defaults) = ("--like", Origin::of(settings, is_restored), Vec::new());
@@ -95,7 +101,8 @@ pub(super) fn add_defaults_of_new_chain(
     }
     if persona.starts_like_ganache && origin == Origin::New {
         defaults.push(("chain.network_id", clock::now_ms().to_string()));
-        defaults.push(("chain.difficulty", "1".to_owned()));
+        let difficulty = u8::from(!persona.habits.is_of_older_release);
+        defaults.push(("chain.difficulty", difficulty.to_string()));
     }
     for (key, value) in defaults {
         if settings.get(key).is_none() {

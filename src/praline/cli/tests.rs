@@ -324,9 +324,12 @@ fn flags_of_ganache_have_the_meaning_of_ganache() {
         assert_eq!(format!("{theirs:?}"), format!("{ours:?}"));
         assert_ne!(format!("{ours:?}"), format!("{:?}", settings_of(&[])));
     }
-    // Options that are off by default stay off, and other words stay as they are.
+    // Options can be turned off, and other words stay as they are.
     let same = |words: &[&str]| format!("{:?}", settings_of(words));
-    assert_eq!(same(&["--chain.vmErrorsOnRPCResponse", "false"]), same(&[]));
+    assert_eq!(
+        same(&["--chain.vmErrorsOnRPCResponse", "false"]),
+        same(&["--no-vm-errors"])
+    );
     assert_eq!(same(&["--server.ws", "true"]), same(&[]));
     let words = ganache::translate(["node", "-n", "b", "--", "--wallet.seed"].map(Into::into));
     assert_eq!(words, ["node", "-n", "b", "--", "--wallet.seed"]);

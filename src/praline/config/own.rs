@@ -58,7 +58,6 @@ impl Config {
         let document = Document::of_file(path, text)?;
         let dir = path.and_then(Path::parent).unwrap_or(Path::new(""));
         let file = settings.over(&document, dir)?;
-        let mut config = resolve(&document, file, path, settings)?;
         // The built-in config only shows the defaults. A copy from another release has other comments.
         let mut own = document.table()?;
         if text == BUILTIN_CONFIG
@@ -68,8 +67,9 @@ impl Config {
         {
             own.clear();
         }
+        let written = settings.laid_over(own.clone());
+        let mut config = resolve(&document, file, path, settings, written)?;
         config.replaced_windows = replaced_windows(&own, settings);
-        config.written = Arc::new(settings.laid_over(own));
         Ok(config)
     }
 

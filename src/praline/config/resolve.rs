@@ -27,6 +27,7 @@ pub(super) fn resolve(
     mut file: File,
     path: Option<&Path>,
     settings: &Settings,
+    written: toml::Table,
 ) -> Result<Config, ConfigError> {
     let origins = Provenance { document, settings };
     let dir = path.and_then(Path::parent).unwrap_or(Path::new(""));
@@ -52,7 +53,7 @@ pub(super) fn resolve(
     local.shares_seconds = Some(file.mining.share_timestamps);
     local.genesis_source = resolved.genesis_source;
     local.history = history(&file.storage);
-    local.habits = habits(&file, &origins)?;
+    local.habits = habits(&file, &written, &origins)?;
     local.chosen_base_fee = chosen_base_fee(&file);
     local.measures = measures(file.measure, &origins)?;
     let server = file.server;
@@ -94,7 +95,7 @@ pub(super) fn resolve(
         local,
         chains,
         locked_accounts,
-        written: Arc::default(),
+        written: Arc::new(written),
         replaced_windows: Vec::new(),
     })
 }
@@ -107,7 +108,11 @@ fn chosen_base_fee(file: &File) -> Option<u64> {
 }
 
 /// Returns the habits of `--like`, with those that have keys of their own.
-fn habits(file: &File, origins: &Provenance<'_>) -> Result<Habits, ConfigError> {
+fn habits(
+    file: &File,
+    written: &toml::Table,
+    origins: &Provenance<'_>,
+) -> Result<Habits, ConfigError> {
     if file.chain.any_chain_id && !file.storage.ephemeral {
         let reason =
             "it needs `--ephemeral`, because a node without it could not execute the stored blocks";
@@ -116,10 +121,12 @@ fn habits(file: &File, origins: &Provenance<'_>) -> Result<Habits, ConfigError> 
             Problem::Type(reason.to_owned()),
         ));
     }
-    let mut habits = file
-        .server
-        .like
-        .map_or(Habits::NONE, |like| like.persona().habits);
+    let mut habits =
+        super::settings::persona_in(written).map_or(Habits::NONE, |persona| persona.habits);
+    // A chain id that the user has chosen also applies to contracts.
+    let is_chosen =
+        |keys: &toml::Value| keys.get("chain_id").or(keys.get("genesis_file")).is_some();
+    habits.logged.contracts_see_chain_one &= !written.get("chain").is_some_and(is_chosen);
     habits.accepts_any_chain_id = file.chain.any_chain_id;
     habits.has_geths_limits = file.chain.geth_limits;
     Ok(habits)

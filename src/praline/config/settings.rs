@@ -6,7 +6,7 @@ use super::{
     file::File,
     process::DisplayConfig,
 };
-use praline_rpc::Like;
+use praline_rpc::Persona;
 use std::path::Path;
 use toml::{Table, Value};
 
@@ -186,15 +186,20 @@ impl Settings {
     }
 }
 
+/// Returns the node that `server.like` names.
+pub(super) fn persona_in(table: &Table) -> Option<&'static Persona> {
+    Persona::named(table.get("server")?.get("like")?.as_str()?)
+}
+
 /// Sets the keys that have no value to the defaults of the node that `server.like` names.
 fn add_defaults_of_like(table: &mut Table) {
     let value = |section: &str, name: &str| table.get(section)?.get(name).cloned();
     // A wrong name is reported with all other values.
-    let Some(like) = value("server", "like").and_then(|name| name.try_into::<Like>().ok()) else {
+    let Some(persona) = persona_in(table) else {
         return;
     };
     let mut defaults = Settings::default();
-    for (key, text) in like.persona().defaults {
+    for (key, text) in persona.all_defaults() {
         defaults.set_text(key, text, "--like");
     }
     let is_fork = ["url", "url_file"]
@@ -204,6 +209,9 @@ fn add_defaults_of_like(table: &mut Table) {
         let is_replaced = match setting.table {
             // A fork needs the upstream hardfork, because the contracts there use newer opcodes.
             "chain" if setting.name == "hardfork" && is_fork => true,
+            "server" if setting.name == "vm_errors_on_rpc_response" => {
+                value("server", "throw_on_transaction_failures").is_some()
+            }
             "chain" => {
                 value("chain", "genesis_file").is_some() && OF_GENESIS_FILE.contains(&setting.name)
             }

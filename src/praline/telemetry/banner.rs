@@ -127,7 +127,12 @@ impl Banner<'_> {
         if let Some(node) = self.nodes.first()
             && like.is_some_and(|like| like.persona().starts_like_ganache)
         {
-            printer.text(format!("RPC Listening on {}", node.rpc));
+            if !local.habits.is_of_older_release {
+                printer.text(format!("RPC Listening on {}", node.rpc));
+            } else if printer.format() == super::Format::Quiet {
+                // ganache 6 prints this line in any case, so scripts wait for it.
+                printer.print(super::Target::Stdout, format!("Listening on {}", node.rpc));
+            }
         }
     }
 

@@ -1,6 +1,6 @@
 //! Reports a transaction that was mined and has failed as an error, if the config asks for that.
 
-use super::ganache;
+use super::{ganache, ganache6};
 use crate::{
     context::{
         call::Call,
@@ -35,6 +35,9 @@ pub(super) async fn check_mined(call: &Call, hash: B256) -> Result<(), RpcError>
         return Ok(());
     };
     let error = match call.node.failures {
+        Failures::AsGanache if call.node.like_older_release => {
+            ganache6::errors::runtime_error(hash, &failure)
+        }
         Failures::AsGanache => ganache::errors::runtime_error(Some(hash), &failure),
         Failures::AsHardhat | Failures::InReceipts => RpcError::failed(&failure),
     };

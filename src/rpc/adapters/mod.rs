@@ -11,6 +11,7 @@ mod anvil;
 mod exchange;
 mod failures;
 mod ganache;
+mod ganache6;
 mod hardhat;
 pub(crate) mod persona;
 #[cfg(test)]
@@ -30,7 +31,8 @@ use crate::{
 };
 use exchange::Exchange;
 use futures::{FutureExt as _, future::BoxFuture};
-use persona::{ByMethod, OWN, Persona};
+use persona::{OWN, Persona};
+use praline_chain::spec::habits::Habits;
 
 /// A function that stands around a method.
 type Translation = fn(Exchange<'_>) -> BoxFuture<'_, RpcResult>;
@@ -43,18 +45,22 @@ macro_rules! translations {
 }
 use translations;
 
-fn row<T: Copy>(table: ByMethod<T>, method: &str) -> Option<T> {
-    let row = table.iter().find(|(names, _)| names.contains(&method));
-    row.map(|(_, value)| *value)
-}
-
 fn persona_of(node: &Node) -> &'static Persona {
-    node.like.map_or(&OWN, Like::persona)
+    match node.like {
+        Some(Like::Ganache) if node.like_older_release => &ganache6::PERSONA,
+        like => like.map_or(&OWN, Like::persona),
+    }
 }
 
 impl Node {
     /// Returns the node with the behaviour of `--like`, and the errors of `--errors`.
-    pub(crate) fn imitating(mut self, like: Option<Like>, errors: ErrorProfile) -> Self {
+    pub(crate) fn imitating(
+        mut self,
+        like: Option<Like>,
+        errors: ErrorProfile,
+        habits: Habits,
+    ) -> Self {
+        self.like_older_release = habits.is_of_older_release;
         (self.like, self.errors) = (like, errors);
         self.conventions = persona_of(&self).conventions;
         self.conventions.locates_failures = errors == ErrorProfile::Ganache;
@@ -64,7 +70,9 @@ impl Node {
 
 /// Returns the result of a method that always has the same one in the imitated node.
 pub(crate) fn constant(node: &Node, method: &str) -> Option<Json> {
-    row(persona_of(node).constants, method).map(Json::raw)
+    persona_of(node)
+        .row(|persona| persona.constants, method)
+        .map(Json::raw)
 }
 
 /// Runs a method behind the adapter of the imitated node. Without one, nothing is boxed.
@@ -85,11 +93,12 @@ async fn imitate(method: &Method, mut call: Call, params: Option<&str>) -> RpcRe
     if let Some(result) = constant(&call.node, name) {
         return Ok(result);
     }
-    call.rules = row(persona.rules, name)
+    call.rules = persona
+        .row(|persona| persona.rules, name)
         .unwrap_or(persona.send_rules)
         .into();
     let original = Exchange::new(method, call, params);
-    let result = match row(persona.translations, name) {
+    let result = match persona.row(|persona| persona.translations, name) {
         Some(translate) => translate(original.clone()).await,
         None => original.pass().await,
     };
@@ -111,6 +120,7 @@ pub(crate) fn styled_error(node: &Node, error: RpcError) -> RpcError {
     match node.errors {
         ErrorProfile::Geth => error,
         ErrorProfile::Anvil => error.into_anvil(),
+        ErrorProfile::Ganache if node.like_older_release => error.into_ganache6(),
         ErrorProfile::Ganache => error.into_ganache(),
         ErrorProfile::Hardhat => error.into_hardhat(),
     }

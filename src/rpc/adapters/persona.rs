@@ -1,6 +1,6 @@
 //! Describes an imitated node by its differences from Praline.
 
-use super::{Translation, anvil, ganache, hardhat};
+use super::{Translation, anvil, ganache, ganache6, hardhat};
 use crate::protocol::{conventions::Conventions, like::Like};
 use praline_chain::{command::Rule, spec::habits::Habits};
 
@@ -39,6 +39,8 @@ pub struct Persona {
     /// The habits that the chain itself has to know.
     #[doc(hidden)]
     pub habits: Habits,
+    /// The persona whose tables apply to the methods without a row here.
+    pub(super) base: Option<&'static Self>,
     pub(super) conventions: Conventions,
     /// The rules that the leader applies to a method's write.
     pub(super) rules: ByMethod<&'static [Rule]>,
@@ -61,12 +63,52 @@ pub(super) const OWN: Persona = Persona {
     build_lines: "",
     starts_like_ganache: false,
     habits: Habits::NONE,
+    base: None,
     conventions: Conventions::OWN,
     rules: &[],
     send_rules: &[],
     translations: &[],
     constants: &[],
 };
+
+impl Persona {
+    /// Returns a persona for each value of `--like`. [`Like`] names only the newest release of each
+    /// node.
+    #[doc(hidden)]
+    pub fn all() -> impl Iterator<Item = &'static Self> {
+        Like::ALL
+            .map(Like::persona)
+            .into_iter()
+            .chain([&ganache6::PERSONA])
+    }
+
+    /// Returns the persona for a value of `--like`.
+    #[doc(hidden)]
+    pub fn named(name: &str) -> Option<&'static Self> {
+        Self::all().find(|persona| persona.name == name)
+    }
+
+    /// Returns [`Self::defaults`], after those of the persona that this one builds on.
+    #[doc(hidden)]
+    pub fn all_defaults(&self) -> Vec<(&'static str, &'static str)> {
+        [
+            self.base.map_or(&[][..], |base| base.defaults),
+            self.defaults,
+        ]
+        .concat()
+    }
+
+    /// Returns a method's row in one of the tables.
+    pub(super) fn row<T: Copy>(&self, table: fn(&Self) -> ByMethod<T>, method: &str) -> Option<T> {
+        match table(self)
+            .iter()
+            .find(|(names, _)| names.contains(&method))
+        {
+            Some((_, value)) => Some(*value),
+            None => self.base?.row(table, method),
+        }
+    }
+}
 
 impl Like {
     /// All of them.

@@ -52,8 +52,9 @@ pub(crate) struct Node {
     /// The rights of clients.
     pub(crate) policy: Policy,
     pub(crate) conventions: Conventions,
-    /// Only the adapters read this and the next two fields.
+    /// Only the adapters read this and the next three fields.
     pub(crate) like: Option<Like>,
+    pub(crate) like_older_release: bool,
     pub(crate) errors: ErrorProfile,
     pub(crate) failures: Failures,
     /// The path of the main chain, if the config names one.
@@ -102,6 +103,7 @@ impl Node {
             policy: Policy::default(),
             conventions: Conventions::OWN,
             like: None,
+            like_older_release: false,
             errors: ErrorProfile::default(),
             failures: Failures::default(),
             path: None,

@@ -9,6 +9,8 @@ pub(crate) struct Conventions {
     /// The start of `web3_clientVersion`.
     pub(crate) client: &'static str,
     pub(crate) struct_logs: StructLogForm,
+    /// Whether the struct logs of a transaction begin at the depth 0.
+    pub(crate) has_depth_zero: bool,
     pub(crate) estimates: Precision,
     /// Whether calls above the gas cap of EIP-7825 are rejected, even if the chain spec has no cap.
     pub(crate) caps_gas: bool,
@@ -53,6 +55,7 @@ impl Conventions {
         client: "anvil-compatible",
         struct_logs: StructLogForm::Geth,
         estimates: Precision::Tolerant,
+        has_depth_zero: false,
         caps_gas: false,
         shows_total_difficulty: false,
         estimates_unfunded: false,

@@ -9,6 +9,7 @@ pub enum Like {
     /// Foundry's anvil.
     Anvil,
     /// Truffle's ganache.
+    #[serde(alias = "ganache-6")]
     Ganache,
     /// Hardhat's node.
     Hardhat,

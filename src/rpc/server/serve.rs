@@ -166,7 +166,11 @@ pub(crate) async fn serve_where(
         rules: rules(&config),
         faults: config.faults.clone(),
         restart: config.restart.take(),
-        ..Node::new(config.limits.clone(), host).imitating(config.like, config.errors)
+        ..Node::new(config.limits.clone(), host).imitating(
+            config.like,
+            config.errors,
+            backend.local().habits(),
+        )
     };
     let mut printer = ExecutionPrinter::new(config.console.clone(), config.traces.clone());
     printer.stack_traces = config.stack_traces.take();

@@ -22,6 +22,7 @@ pub(crate) fn from_bits(bits: u64) -> Habits {
         &mut habits.pools_underpriced,
         &mut habits.logged.reuses_snapshot_ids,
         &mut habits.logged.skips_mocked_system_calls,
+        &mut habits.logged.contracts_see_chain_one,
     ];
     for (index, switch) in switches.into_iter().enumerate() {
         *switch = bits >> index & 1 == 1;

@@ -220,6 +220,7 @@ fn of_habits(habits: LoggedHabits) -> Requirement {
         keeps_first_base_fee,
         reuses_snapshot_ids,
         skips_mocked_system_calls,
+        contracts_see_chain_one,
     } = habits;
     let protocols = [
         (time_goes_back, 6),
@@ -230,6 +231,7 @@ fn of_habits(habits: LoggedHabits) -> Requirement {
         (keeps_first_base_fee, 6),
         (reuses_snapshot_ids, 7),
         (skips_mocked_system_calls, 7),
+        (contracts_see_chain_one, 7),
     ];
     let needed = protocols
         .into_iter()

@@ -41,6 +41,7 @@ pub enum Rule {
     /// Both automine and interval mining are switched off.
     StopsAllMining,
     /// A stopped miner returns to the configured block time, or else begins with a block.
+    /// Together with [`Self::ThenMinesPool`], it never mines an empty one.
     ResumesMining,
     /// Blocks follow until they take no further transaction from the pool.
     ThenMinesPool,

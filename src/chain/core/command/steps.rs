@@ -134,7 +134,11 @@ impl RuledCommand {
         let last = |write: Write| Step::Last(write.into(), None);
         let step = self.rules.iter().find_map(|rule| match rule {
             Rule::StopsAllMining => Some(last(Write::Cheat(stop_of_one_mode(chain)))),
-            Rule::ResumesMining if moment.earlier.len() == 1 => Some(Step::Partial(mine(1).into())),
+            Rule::ResumesMining
+                if moment.earlier.len() == 1 && !self.rules.contains(&Rule::ThenMinesPool) =>
+            {
+                Some(Step::Partial(mine(1).into()))
+            }
             Rule::ResumesMining | Rule::ThenMinesPool => {
                 blocks_for_pool(moment).map(|count| Step::Partial(mine(count).into()))
             }

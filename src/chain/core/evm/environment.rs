@@ -49,6 +49,9 @@ pub fn block_environment(spec: &ChainSpec, chain_id: u64, header: &Header) -> Ev
     let config = &mut environment.cfg_env;
     config.disable_eip3607 = true;
     config.tx_chain_id_check = !spec.local().habits.accepts_any_chain_id;
+    if spec.local().habits_in_force.contracts_see_chain_one {
+        (config.chain_id, config.tx_chain_id_check) = (1, false);
+    }
     limit_code(spec, config);
     if let Some(bytes) = spec.dev.memory_bytes {
         config.memory_limit = bytes;

@@ -54,6 +54,7 @@ pub fn stateless(transaction: &SignedTransaction, rules: &Rules<'_>) -> Result<(
     if let Some(got) = envelope.chain_id()
         && got != rules.chain_id
         && !rules.spec.local().habits.accepts_any_chain_id
+        && !rules.spec.local().habits_in_force.contracts_see_chain_one
     {
         return Err(Rejection::WrongChainId {
             got,

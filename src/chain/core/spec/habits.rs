@@ -9,6 +9,9 @@ use serde::{Deserialize, Serialize};
 pub struct Habits {
     /// The habits that the leader has to log before they apply.
     pub logged: LoggedHabits,
+    /// Whether an older release of the node is imitated. The server's released config cannot say
+    /// so.
+    pub is_of_older_release: bool,
     /// Whether a client may name any timestamp for a block, even one before its parent's.
     pub names_past_times: bool,
     /// Whether `evm_increaseTime` comes on top of a fixed step between timestamps, instead of replacing one step.
@@ -58,6 +61,9 @@ pub struct LoggedHabits {
     /// Whether a block leaves out the system call of a contract that a test has replaced by a mock.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub skips_mocked_system_calls: bool,
+    /// Whether the opcode CHAINID returns 1, and transactions may be signed for any chain.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub contracts_see_chain_one: bool,
 }
 
 /// How calls and estimates treat the base fee.
@@ -85,7 +91,9 @@ impl Habits {
             keeps_first_base_fee: false,
             reuses_snapshot_ids: false,
             skips_mocked_system_calls: false,
+            contracts_see_chain_one: false,
         },
+        is_of_older_release: false,
         names_past_times: false,
         increase_adds_to_step: false,
         keeps_named_time: false,

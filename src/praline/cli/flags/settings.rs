@@ -47,7 +47,7 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
         ("networks", "--networks <NAME=URL>...", "Networks that named chains may fork, in addition to the networks in foundry.toml. PRALINE_NETWORKS keeps API keys out of the process list"),
     ]),
     ("Cluster", Of::Cluster, &[
-        ("server.like", "--like <NODE>", "Imitate anvil, ganache or hardhat. Praline runs a single node with that tool's version, errors and defaults [default: from the program's file name]"),
+        ("server.like", "--like <NODE>", "Imitate anvil, ganache, ganache-6 or hardhat. Praline runs a single node with that tool's version, errors and defaults [default: from the program's file name]"),
     ]),
     ("Cluster", Of::Node, &[
         ("peers.host", "--peer-host <IP>", "IP address on which to listen for other members. Pass 0.0.0.0 to allow other machines [default: 127.0.0.1]"),
@@ -162,6 +162,7 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
         ("server.call_gas_limit", "--call-gas-limit <GAS>", "Gas limit of eth_call and eth_estimateGas [default: 50000000, or a higher block gas limit]"),
         ("server.errors", "--errors <STYLE>", "Style of error codes and texts: geth, anvil, ganache or hardhat [default: geth]"),
         ("server.vm_errors_on_rpc_response", "--vm-errors-on-rpc-response", "Return ganache's error for a failed transaction instead of its hash"),
+        ("server.vm_errors_on_rpc_response=false", "--no-vm-errors", "Return the hash of a failed transaction, even with `--like ganache-6`"),
         ("server.throw_on_transaction_failures", "--throw-on-transaction-failures", "Return Hardhat's error (code 3) for a failed transaction instead of its hash"),
     ]),
     ("State", Of::Cluster, &[

@@ -16,6 +16,8 @@ pub(super) fn keep_stored_values(config: &mut Config, made: &ChainSpec) {
         return;
     }
     if !config.is_written("chain", "chain_id") {
+        config.local.habits.logged.contracts_see_chain_one &=
+            config.chain.chain_id == made.chain_id;
         config.chain.chain_id = made.chain_id;
     }
     if !config.is_written("chain", "network_id") {

@@ -79,7 +79,7 @@ fn loosen_transaction(exchange: &mut Exchange<'_>) {
 }
 
 /// Sends a transaction without a price with dynamic fees, even if it names an older type.
-async fn send(mut exchange: Exchange<'_>) -> RpcResult {
+pub(in crate::adapters) async fn send(mut exchange: Exchange<'_>) -> RpcResult {
     loosen_transaction(&mut exchange);
     if exchange
         .field::<u64>("type")
@@ -111,7 +111,7 @@ async fn sign(mut exchange: Exchange<'_>) -> RpcResult {
 }
 
 /// Runs a call, which ignores its `gasPrice` and so needs no ether for it.
-async fn call(mut exchange: Exchange<'_>) -> RpcResult {
+pub(in crate::adapters) async fn call(mut exchange: Exchange<'_>) -> RpcResult {
     loosen_transaction(&mut exchange);
     if exchange.has_field(&["gasPrice"]) {
         exchange.set_field("gasPrice", &Json::null());
@@ -120,7 +120,7 @@ async fn call(mut exchange: Exchange<'_>) -> RpcResult {
 }
 
 /// Reads the slot that the last 32 bytes of the position name. An empty slot has no bytes.
-async fn storage_at(mut exchange: Exchange<'_>) -> RpcResult {
+pub(in crate::adapters) async fn storage_at(mut exchange: Exchange<'_>) -> RpcResult {
     if let Some(position) = exchange.param::<String>(1)
         && position.len() > "0x".len() + HASH_DIGITS
         && let Some(slot) = position.get(position.len() - HASH_DIGITS..)

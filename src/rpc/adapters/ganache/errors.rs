@@ -2,8 +2,8 @@
 //! compare them. They were measured against ganache. They are not the default, because viem cannot
 //! decode these reverts.
 //!
-//! Three properties of ganache are left out: `stack` and `name`, which expose its source code; HTTP
-//! status 400 for invalid JSON; and its acceptance of invalid requests (a tip above the fee cap).
+//! Two properties of ganache are left out: `stack` and `name`, which expose its source code, and
+//! HTTP status 400 for invalid JSON.
 
 use crate::{
     adapters::Exchange,
@@ -187,7 +187,7 @@ fn rejected(rejection: &Rejection) -> (i32, String) {
 }
 
 /// Returns the words of `@ethereumjs/evm` for a halt.
-fn halt_text(halt: &str) -> &'static str {
+pub(in crate::adapters) fn halt_text(halt: &str) -> &'static str {
     match HaltKind::of(halt) {
         Some(HaltKind::InvalidOpcode) => "invalid opcode",
         Some(HaltKind::StackUnderflow) => "stack underflow",

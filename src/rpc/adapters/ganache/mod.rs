@@ -1,6 +1,6 @@
 //! Imitates ganache 7.9.2.
 
-mod calls;
+pub(super) mod calls;
 pub(super) mod errors;
 
 use super::persona::{OWN, Persona};

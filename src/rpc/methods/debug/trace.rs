@@ -55,9 +55,10 @@ fn timeout(config: &TraceConfig) -> Result<Option<Duration>, RpcError> {
 }
 
 async fn trace_transaction(call: Call, hash: B256, config: Option<TraceConfig>) -> RpcResult {
-    let config = config
+    let mut config = config
         .unwrap_or_default()
         .in_form(call.node.conventions.struct_logs);
+    config.step_options.has_depth_zero = call.node.conventions.has_depth_zero;
     run_traced(&call, timeout(&config)?, move |view, limits, _| {
         limits.set_step_options(config.step_options);
         let ((block, index), tracer) = (find_transaction(view, hash, limits)?, &config.tracer);

@@ -7,7 +7,6 @@ mod gate;
 mod scene;
 
 use crate::{
-    Like,
     context::steps::{ANSWERED_BY_LATER_READ, WITH_SEVERAL_WRITES},
     endpoint::registry,
 };
@@ -120,7 +119,7 @@ async fn race_of(scene: &Scene, pair: [Sample; 2]) -> Option<String> {
     None
 }
 
-async fn check_all_pairs(like: Option<Like>) {
+async fn check_all_pairs(like: Option<&str>) {
     let (mut races, mut never_succeeded) = (Vec::new(), samples());
     for mining in [Mining::Automatic, Mining::Manual] {
         let scene = Scene::new(like, mining).await;
@@ -151,15 +150,20 @@ async fn concurrent_calls_act_as_if_in_order() {
 
 #[tokio::test(start_paused = true)]
 async fn concurrent_calls_act_as_if_in_order_like_anvil() {
-    check_all_pairs(Some(Like::Anvil)).await;
+    check_all_pairs(Some("anvil")).await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn concurrent_calls_act_as_if_in_order_like_ganache() {
-    check_all_pairs(Some(Like::Ganache)).await;
+    check_all_pairs(Some("ganache")).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn concurrent_calls_act_as_if_in_order_like_ganache_6() {
+    check_all_pairs(Some("ganache-6")).await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn concurrent_calls_act_as_if_in_order_like_hardhat() {
-    check_all_pairs(Some(Like::Hardhat)).await;
+    check_all_pairs(Some("hardhat")).await;
 }

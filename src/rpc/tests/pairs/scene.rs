@@ -59,10 +59,12 @@ pub(super) struct Scene {
 }
 
 impl Scene {
-    pub(super) async fn new(like: Option<Like>, mining: Mining) -> Self {
+    pub(super) async fn new(persona: Option<&str>, mining: Mining) -> Self {
+        let like = serde_json::from_value(json!(persona)).unwrap();
         let mut spec = spec(Hardfork::LATEST);
-        if let Some(like) = like {
-            Arc::make_mut(&mut spec).local_mut().habits = like.persona().habits;
+        if let Some(name) = persona {
+            Arc::make_mut(&mut spec).local_mut().habits =
+                crate::Persona::named(name).unwrap().habits;
         }
         let (payer, cluster) = (spec.accounts[0].address, TestCluster::new(&spec, 60_000));
         // The node would take its stopped clock for a wrong one, and follow the other members.
@@ -189,7 +191,11 @@ fn serve(like: Option<Like>, backend: Arc<dyn Backend>) -> Arc<Urls> {
         Some(Like::Ganache) => ErrorProfile::Ganache,
         Some(Like::Hardhat) => ErrorProfile::Hardhat,
     };
-    let node = Node::new(Limits::default(), Arc::new(RepeatableHost)).imitating(like, errors);
+    let node = Node::new(Limits::default(), Arc::new(RepeatableHost)).imitating(
+        like,
+        errors,
+        backend.local().habits(),
+    );
     let events = broadcast::channel(1).0;
     Urls::new(node, |node| {
         Context::new(node, backend, events.into(), ExecutionPrinter::default())

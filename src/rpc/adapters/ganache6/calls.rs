@@ -1,0 +1,89 @@
+//! Translates the parameters and results in which ganache 6 differs from ganache 7.
+
+use crate::{
+    adapters::{
+        Exchange, Translation, failures, ganache::calls as ganache7, persona::ByMethod,
+        translations,
+    },
+    context::call::RpcResult,
+    protocol::{error::Failures, format::Json},
+};
+use alloy::primitives::Bytes;
+
+pub(super) const TRANSLATIONS: ByMethod<Translation> = translations![
+    "eth_sendTransaction" => send;
+    "personal_sendTransaction" => send_with_passphrase;
+    "eth_call" => call;
+    "eth_getStorageAt" => storage_at;
+    "eth_sign" => sign;
+    "eth_coinbase" => coinbase;
+];
+
+fn bytes_of(result: &Json) -> Bytes {
+    serde_json::from_slice(result.as_bytes()).unwrap_or_default()
+}
+
+/// Ignores the fields that came with later hardforks.
+async fn send(mut exchange: Exchange<'_>) -> RpcResult {
+    for name in [
+        "chainId",
+        "type",
+        "maxFeePerGas",
+        "maxPriorityFeePerGas",
+        "accessList",
+    ] {
+        if exchange.has_field(&[name]) {
+            exchange.set_field(name, &Json::null());
+        }
+    }
+    ganache7::send(exchange).await
+}
+
+async fn send_with_passphrase(exchange: Exchange<'_>) -> RpcResult {
+    let call = exchange.call.clone();
+    let result = send(exchange).await?;
+    if call.node.failures != Failures::InReceipts
+        && let Ok(hash) = serde_json::from_slice(result.as_bytes())
+    {
+        failures::check_mined(&call, hash).await?;
+    }
+    Ok(result)
+}
+
+/// Without `vmErrorsOnRPCResponse`, the data of a revert is the call's result.
+async fn call(exchange: Exchange<'_>) -> RpcResult {
+    let hides_failures = exchange.call.node.failures == Failures::InReceipts;
+    ganache7::call(exchange).await.or_else(|error| {
+        error
+            .failure_data()
+            .filter(|_| hides_failures)
+            .map(Json::data)
+            .ok_or(error)
+    })
+}
+
+/// Leaves out a slot's leading zero bytes.
+async fn storage_at(exchange: Exchange<'_>) -> RpcResult {
+    let word = bytes_of(&ganache7::storage_at(exchange).await?);
+    Ok(match word.iter().position(|byte| *byte != 0) {
+        Some(first) => Json::data(&word[first..]),
+        None => Json::text("0x0"),
+    })
+}
+
+/// Ends a signature with 0 or 1. Tests add the 27 themselves.
+async fn sign(exchange: Exchange<'_>) -> RpcResult {
+    let mut signature = bytes_of(&exchange.pass().await?).to_vec();
+    if let Some(parity) = signature.last_mut() {
+        *parity %= 27;
+    }
+    Ok(Json::data(signature))
+}
+
+/// Names the first account, although blocks do not pay it.
+async fn coinbase(exchange: Exchange<'_>) -> RpcResult {
+    match exchange.call.chain().await?.accounts().first() {
+        Some(account) => Ok(Json::data(account)),
+        None => exchange.pass().await,
+    }
+}
