@@ -12,6 +12,7 @@ use super::{
 use revm::{
     Inspector,
     bytecode::opcode::{OPCODE_INFO, STOP},
+    context::result::ResultGas,
     interpreter::{
         CallInputs, CallOutcome, CreateInputs, CreateOutcome, Gas, Interpreter,
         instructions::{GasTable, gas_table},
@@ -64,6 +65,24 @@ fn fixed_price(opcode: u8) -> u64 {
 }
 
 impl Costs {
+    pub(super) fn new(
+        (recorder, meter): (Recorder, Meter),
+        gas: &ResultGas,
+        receipt_gas: Option<u64>,
+    ) -> Self {
+        let gas_used = receipt_gas.unwrap_or(gas.tx_gas_used());
+        let floor = gas.tx_gas_used() - gas.spent_sub_refunded();
+        let execution = recorder.frames.first().map_or(0, |frame| frame.gas);
+        let charged = gas_used.saturating_add(gas.inner_refunded());
+        Self {
+            frames: recorder.frames,
+            gas_used,
+            intrinsic: charged.saturating_sub(floor).saturating_sub(execution),
+            floor,
+            prices: meter.prices,
+        }
+    }
+
     /// Returns the instructions of the frame with this index, in order.
     pub fn steps(&self, index: usize) -> impl Iterator<Item = Step> {
         let frame = &self.frames[index];
@@ -103,7 +122,7 @@ struct Open {
 }
 
 #[derive(Debug, Default)]
-struct Meter {
+pub(super) struct Meter {
     prices: Vec<Vec<Price>>,
     open: Vec<Open>,
     /// The running instruction, and the gas before it.
@@ -185,18 +204,11 @@ pub fn of_transaction(
     limits.stopwatch.restart();
     let limited = LimitedInspector::new((Recorder::default(), Meter::default()), limits, 0);
     let (outcome, limited) = replay.inspect(transaction, limited)?;
-    let ((recorder, meter), gas) = (limited.tracer, outcome.result.gas());
     // On an L2, the receipt may have further gas.
-    let receipt = block.receipts.get(index);
-    let gas_used = receipt.map_or(gas.tx_gas_used(), |receipt| receipt.gas_used);
-    let floor = gas.tx_gas_used() - gas.spent_sub_refunded();
-    let execution = recorder.frames.first().map_or(0, |frame| frame.gas);
-    let charged = gas_used.saturating_add(gas.inner_refunded());
-    Ok(Costs {
-        frames: recorder.frames,
-        gas_used,
-        intrinsic: charged.saturating_sub(floor).saturating_sub(execution),
-        floor,
-        prices: meter.prices,
-    })
+    let receipt_gas = block.receipts.get(index).map(|receipt| receipt.gas_used);
+    Ok(Costs::new(
+        limited.tracer,
+        outcome.result.gas(),
+        receipt_gas,
+    ))
 }

@@ -1,26 +1,35 @@
-//! Records what a call tree needs beside the [costs](super::costs): the words that instructions compute, and the
-//! storage writes and logs, each at its instruction.
+//! Records what a call tree needs beside the [costs](super::costs): the words that instructions
+//! compute, what they write to memory, and the storage writes and logs, each at its instruction.
 //!
 //! The code gives every other word of the stack, so a reader can rebuild the stack at any instruction.
 
 use super::{
-    TraceError, TracedBlock,
-    costs::{self, Costs},
+    TraceError, TracedBlock, TracedCall,
+    costs::{self, Costs, Meter},
+    geth::executor_before,
     limits::{LimitedInspector, RecordedSize, TraceLimits},
+    paths,
     replay::Replay,
 };
+use crate::call::CallContext;
 use alloy::primitives::{Address, Bytes, Log, U256, map::HashMap};
 use revm::{
     Inspector,
-    bytecode::opcode::{OPCODE_INFO, PUSH0, SSTORE, SWAP16},
+    bytecode::opcode::{self, OPCODE_INFO, PUSH0, SSTORE, SWAP16},
     interpreter::{
         CallInputs, CallOutcome, CallScheme, CreateInputs, CreateOutcome, CreateScheme,
-        Interpreter, InterpreterResult, interpreter_types::Jumps as _,
+        Interpreter, InterpreterResult,
+        interpreter_types::{Jumps as _, MemoryTr as _},
     },
+    state::EvmState,
 };
+use std::ops::Range;
 
 /// The number of computed words that are recorded. `docs/limits.md` states it.
 const WORDS_MAX: usize = 1_000_000;
+
+/// The size of the writes to memory that are recorded. `docs/limits.md` states it.
+const MEMORY_BYTES_MAX: usize = 16 << 20;
 
 /// What a frame has done.
 #[derive(Clone, Debug, Default)]
@@ -40,6 +49,11 @@ pub struct FrameEffects {
     pub words: Vec<U256>,
     /// Its effects, each with the number of instructions that had begun.
     pub effects: Vec<(usize, Effect)>,
+    /// The parts of its memory that it wrote, each with the number of instructions that had begun.
+    pub memory_writes: Vec<(usize, Range<usize>)>,
+    /// The bytes of these writes, one after the other. The limit leaves the last write without
+    /// them.
+    pub written_bytes: Vec<u8>,
 }
 
 /// A change by an instruction.
@@ -65,6 +79,23 @@ pub fn computes(opcode: u8) -> bool {
         && OPCODE_INFO[usize::from(opcode)].is_some_and(|info| info.outputs() > 0)
 }
 
+/// Returns the part of the memory that an instruction is about to write.
+fn written_memory(opcode: u8, stack: &[U256]) -> Option<Range<usize>> {
+    let operand = |index: usize| usize::try_from(stack.iter().nth_back(index)?).ok();
+    let (start, length) = match opcode {
+        opcode::MSTORE => (operand(0)?, 32),
+        opcode::MSTORE8 => (operand(0)?, 1),
+        opcode::CALLDATACOPY | opcode::CODECOPY | opcode::RETURNDATACOPY | opcode::MCOPY => {
+            (operand(0)?, operand(2)?)
+        }
+        opcode::EXTCODECOPY => (operand(1)?, operand(3)?),
+        opcode::CALL | opcode::CALLCODE => (operand(5)?, operand(6)?),
+        opcode::DELEGATECALL | opcode::STATICCALL => (operand(4)?, operand(5)?),
+        _ => return None,
+    };
+    Some(start..start.checked_add(length)?).filter(|range| !range.is_empty())
+}
+
 type Slot = (Address, U256);
 
 /// A frame that has not ended.
@@ -77,6 +108,8 @@ struct Open {
     has_computed: bool,
     /// The write of the last instruction. It has happened only if another instruction follows.
     write: Option<(Slot, U256)>,
+    memory_write: Option<Range<usize>>,
+    lacks_memory: bool,
 }
 
 #[derive(Debug, Default)]
@@ -87,6 +120,7 @@ struct Recorder {
     slots: HashMap<Slot, Option<U256>>,
     journal: Vec<(Slot, Option<U256>)>,
     words: usize,
+    memory_bytes: usize,
     bytes: usize,
 }
 
@@ -157,6 +191,21 @@ impl<C> Inspector<C> for Recorder {
         if let (SSTORE, [.., value, slot]) = (opcode, stack) {
             open.write = Some(((interpreter.input.target_address, *slot), *value));
         }
+        if let Some(range) =
+            std::mem::replace(&mut open.memory_write, written_memory(opcode, stack))
+            && !open.lacks_memory
+        {
+            let frame = &mut self.frames[open.index];
+            self.memory_bytes += range.len() + size_of::<(usize, Range<usize>)>();
+            open.lacks_memory =
+                self.memory_bytes > MEMORY_BYTES_MAX || range.end > interpreter.memory.size();
+            if !open.lacks_memory {
+                frame
+                    .written_bytes
+                    .extend_from_slice(&interpreter.memory.slice(range.clone()));
+            }
+            frame.memory_writes.push((open.steps, range));
+        }
         open.steps += 1;
     }
 
@@ -213,7 +262,40 @@ pub fn of_transaction(
         block.transaction(index)?,
         LimitedInspector::new(Recorder::default(), limits, 0),
     )?;
-    let mut frames = limited.tracer.frames;
+    Ok((
+        costs,
+        with_original_values(limited.tracer.frames, &outcome.state),
+    ))
+}
+
+/// Does the same for a call, which may run `before` the transaction with an index in a block.
+#[doc(hidden)]
+pub fn of_call(
+    context: &CallContext<'_>,
+    call: &TracedCall,
+    before: Option<(&TracedBlock<'_>, u64)>,
+    limits: TraceLimits<'_>,
+) -> Result<(Costs, Vec<FrameEffects>), TraceError> {
+    let (mut executor, _) = executor_before(context, call, before, limits)?;
+    let recorders = (
+        (paths::Recorder::default(), Meter::default()),
+        Recorder::default(),
+    );
+    let mut limited = LimitedInspector::new(recorders, limits, 0);
+    let ran = executor.inspect_changes(context.gas_limit(&call.request), &mut limited);
+    let ran = ran.map(|(outcome, _)| outcome);
+    if let Some(error) = limited.error() {
+        return Err(error);
+    }
+    let (outcome, (metered, recorder)) = (ran?, limited.tracer);
+    Ok((
+        Costs::new(metered, outcome.result.gas(), None),
+        with_original_values(recorder.frames, &outcome.state),
+    ))
+}
+
+/// Gives the first write of each slot the value from before the execution.
+fn with_original_values(mut frames: Vec<FrameEffects>, state: &EvmState) -> Vec<FrameEffects> {
     for (_, effect) in frames.iter_mut().flat_map(|frame| &mut frame.effects) {
         if let Effect::Write {
             address,
@@ -222,11 +304,10 @@ pub fn of_transaction(
             ..
         } = effect
         {
-            *before = outcome
-                .state
+            *before = state
                 .get(address)
                 .and_then(|account| Some(account.storage.get(slot)?.original_value));
         }
     }
-    Ok((costs, frames))
+    frames
 }

@@ -110,6 +110,31 @@ pub struct TracedCall {
     pub block: Option<BlockOverrides>,
 }
 
+/// Prepares a call, which may run before the transaction with an index in a block. Also returns the
+/// number of logs before it.
+pub(super) fn executor_before<'a>(
+    context: &'a CallContext<'a>,
+    call: &TracedCall,
+    before: Option<(&TracedBlock<'a>, u64)>,
+    limits: TraceLimits<'_>,
+) -> Result<(CallExecutor<'a>, u64), TraceError> {
+    limits.stopwatch.restart();
+    let (state, block) = (call.state.as_ref(), call.block.as_ref());
+    let Some((traced, index)) = before else {
+        return Ok((CallExecutor::new(context, &call.request, state, block)?, 0));
+    };
+    let count = usize::try_from(index).unwrap_or(usize::MAX);
+    if count >= traced.transactions.len() && index > 0 {
+        return Err(traced.no_transaction(index));
+    }
+    let mut replay = Replay::new(traced)?;
+    replay.advance(traced, count, limits)?;
+    let logs = replay.logs;
+    let executor =
+        CallExecutor::with_database(replay.into_database(), context, &call.request, state, block)?;
+    Ok((executor, logs))
+}
+
 /// Traces a call (`debug_traceCall`), as JSON. `before`: the block and the index of the transaction before which the
 /// call runs; by default it runs on the state of `context`.
 pub fn trace_call(
@@ -119,28 +144,7 @@ pub fn trace_call(
     options: &TracerOptions,
     limits: TraceLimits<'_>,
 ) -> Result<WithConsole<String>, TraceError> {
-    limits.stopwatch.restart();
-    let (state, block) = (call.state.as_ref(), call.block.as_ref());
-    let mut first_log = 0;
-    let mut executor = match before {
-        None => CallExecutor::new(context, &call.request, state, block)?,
-        Some((traced, index)) => {
-            let count = usize::try_from(index).unwrap_or(usize::MAX);
-            if count >= traced.transactions.len() && index > 0 {
-                return Err(traced.no_transaction(index));
-            }
-            let mut replay = Replay::new(traced)?;
-            replay.advance(traced, count, limits)?;
-            first_log = replay.logs;
-            CallExecutor::with_database(
-                replay.into_database(),
-                context,
-                &call.request,
-                state,
-                block,
-            )?
-        }
-    };
+    let (mut executor, first_log) = executor_before(context, call, before, limits)?;
     let gas = context.gas_limit(&call.request);
     let mut limited = LimitedInspector::new(
         Tracer::new(options, first_log, limits.step_options())?,
