@@ -22,6 +22,7 @@ pub(crate) fn stack_at_revert<'a>(contract: &'a Compiled, frame: &Frame) -> Opti
         frame.path(frame.position),
         &calls,
         None,
+        None,
     );
     let mut stack: Vec<Span<'a>> = Vec::new();
     for (step, is_certain) in walk.stack_at(&reasons(&frame.output, contract, program))? {
@@ -51,7 +52,11 @@ pub(crate) fn called_function<'a>(contract: &'a Compiled, input: &[u8]) -> Optio
 }
 
 /// Returns the text of a step. Those of the dispatcher are in no file.
-fn span_of<'a>(contract: &'a Compiled, program: &Program, step: usize) -> Option<Span<'a>> {
+pub(super) fn span_of<'a>(
+    contract: &'a Compiled,
+    program: &Program,
+    step: usize,
+) -> Option<Span<'a>> {
     let number = program.offsets.partition_point(|offset| *offset <= step) - 1;
     let source = &*contract.derived().files[number].source;
     let nodes = &source.flow().nodes;

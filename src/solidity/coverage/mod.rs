@@ -6,6 +6,7 @@
 //! route            a pass → the statements that it ran      report  the sums → files, lines and lcov
 //! failure          a walk → the statement that reverted     gaps    a project → its files, and what they lack
 //! gates, witness   a code → what a statement must run       proof   a frame → the statements that it may have run
+//! runs             a frame → the statements of each call, for call trees
 //! ```
 //!
 //! *Invariants.* A step is missed only if the [`proof`] has ruled it out in every frame. The [`walk`] uses heuristics, so
@@ -25,6 +26,7 @@ mod program;
 mod proof;
 mod report;
 mod route;
+pub(crate) mod runs;
 #[cfg(test)]
 mod tests;
 mod walk;
@@ -43,6 +45,7 @@ use crate::{
     artifacts::{outlined, usual},
     code_map::CodeMap,
     outline::Source,
+    scope::{DEPENDENCIES, group},
 };
 use alloy::{
     primitives::{B256, keccak256},
@@ -58,7 +61,7 @@ use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
     sync::{Arc, OnceLock},
 };
-use walk::{Outcome, Walk};
+use walk::{Listener, Outcome, Walk};
 
 /// The rough size of a count in memory, bytes.
 const COUNT_BYTES: usize = 24;
@@ -198,6 +201,15 @@ impl Derived {
             .cloned()
     }
 
+    /// Returns whether one of its sources is from a package, and not from the project itself.
+    pub(crate) fn is_dependency(&self, source: &Source) -> bool {
+        let file = self
+            .files
+            .iter()
+            .find(|file| std::ptr::eq(&raw const *file.source, source));
+        file.is_some_and(|file| group(&file.path) == Some(DEPENDENCIES))
+    }
+
     pub(crate) fn sources(&self) -> impl Iterator<Item = &Arc<Source>> {
         self.files.iter().map(|file| &file.source)
     }
@@ -293,7 +305,7 @@ impl Coverage {
                 .filter(|file| file.id.is_none())
                 .map(|file| file.hash),
         );
-        let counts = judge((program, marks), contract, frame, calls);
+        let counts = judge((program, marks), contract, frame, calls, None);
         self.builds.insert(marks.build);
         for (file, offset) in derived.files.iter().zip(&program.offsets) {
             let mut own = counts
@@ -392,6 +404,7 @@ fn judge(
     contract: &Compiled,
     frame: &Frame,
     calls: &[(Position, &Frame)],
+    listener: Option<Listener<'_>>,
 ) -> BTreeMap<usize, u64> {
     // It may only have passed on the revert data of its last call.
     let has_own_data = calls
@@ -425,8 +438,15 @@ fn judge(
     };
     let stretches = (frame.stretches())
         .filter(|pcs| marked.1.shared_reverts.binary_search(pcs.start()).is_err());
-    let mut counts =
-        Walk::follow(marked, entry, stretches, &calls, Some(&explained)).count(&outcome);
+    let mut counts = Walk::follow(
+        marked,
+        entry,
+        stretches,
+        &calls,
+        Some(&explained),
+        listener.map(|listener| listener as _),
+    )
+    .count(&outcome);
     // Where the two disagree, neither is believed.
     for (_, count) in counts
         .iter_mut()

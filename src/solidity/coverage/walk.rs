@@ -69,7 +69,25 @@ struct Pass {
     depth: usize,
     /// Whether it began with such a jump, unlike the copy of an inlined function.
     is_entered: bool,
+    /// The instruction that has shown its start.
+    begun: Position,
+    /// The id of the pass of its function or modifier, which differs from its own in a loop.
+    run: u32,
 }
+
+/// A pass that has ended.
+#[derive(Debug)]
+pub(super) struct EndedPass {
+    pub(super) id: u32,
+    pub(super) run: u32,
+    pub(super) unit: usize,
+    pub(super) begun: Position,
+    /// The steps that it has run for certain.
+    pub(super) steps: Vec<usize>,
+}
+
+/// Is told about each pass that ends.
+pub(super) type Listener<'a> = &'a mut dyn FnMut(EndedPass);
 
 /// A call that leads to a unit, directly or through others.
 #[derive(Clone, Copy)]
@@ -104,6 +122,8 @@ pub(super) struct Walk<'a> {
     orphans: BTreeMap<usize, usize>,
     /// How often each step ran.
     counts: BTreeMap<usize, u64>,
+    position: Position,
+    listener: Option<Listener<'a>>,
 }
 
 impl<'a> Walk<'a> {
@@ -114,6 +134,7 @@ impl<'a> Walk<'a> {
         stretches: impl Iterator<Item = RangeInclusive<u32>>,
         calls: &[(Position, bool)],
         allowed: Option<&'a BTreeSet<usize>>,
+        listener: Option<Listener<'a>>,
     ) -> Self {
         let mut walk = Self {
             allowed,
@@ -129,6 +150,8 @@ impl<'a> Walk<'a> {
             has_data: false,
             orphans: BTreeMap::new(),
             counts: BTreeMap::new(),
+            position: Position { jumps: 0, pc: 0 },
+            listener,
         };
         walk.begin(entry, None);
         walk.read(stretches, calls);
@@ -155,6 +178,7 @@ impl<'a> Walk<'a> {
                 self.leave(depth);
             }
             for (index, pc, sign) in marks.within(&pcs) {
+                self.position = Position { jumps, pc };
                 match sign {
                     Sign::Entry(unit) if is_call && pc == *pcs.start() => {
                         disguised = None;
@@ -456,7 +480,14 @@ impl<'a> Walk<'a> {
         self.last_id += 1;
         let mut seen = vec![Seen::No; first.end - unit];
         seen[0] = Seen::Implied;
+        let is_around = |pass: &usize| self.program.contains(self.passes[*pass].unit, unit);
+        let around = first
+            .parent
+            .and(caller)
+            .and_then(|(caller, _)| self.chain(caller).find(is_around));
         let pass = Pass {
+            begun: self.position,
+            run: around.map_or(self.last_id, |pass| self.passes[pass].run),
             id: self.last_id,
             unit,
             caller,

@@ -1,6 +1,6 @@
 //! Ends passes: counts the steps of their routes, and infers the calls that have left no instruction.
 
-use super::{Outcome, Pass, Seen, Site, Walk};
+use super::{EndedPass, Outcome, Pass, Seen, Site, Walk};
 use crate::coverage::{
     flow::{DONE, Kind},
     marks::Build,
@@ -204,6 +204,18 @@ impl Walk<'_> {
         };
         let mut unseen = Vec::new();
         self.unseen(&route, &pass.made, end, &mut unseen);
+        if let Some(listener) = &mut self.listener {
+            let certain = route.steps.iter().filter(|(step, is_on_all)| {
+                *is_on_all && self.allowed.is_none_or(|allowed| allowed.contains(step))
+            });
+            listener(EndedPass {
+                id: pass.id,
+                run: pass.run,
+                unit,
+                begun: pass.begun,
+                steps: certain.map(|(step, _)| *step).collect(),
+            });
+        }
         self.add(&route);
         if let Some((caller, statement)) = caller.filter(|_| route.can_return)
             && self.program.steps[unit].kind == Kind::Iteration
