@@ -1,28 +1,43 @@
 //! Lists what happened in a transaction, in order: calls, internal functions, storage writes and events.
 //!
 //! ```text
-//! frame      a frame's instructions → rows, by the profile's walk     rows  the tree while it grows
-//! stack      the words of the stack at each instruction               text  a row → a line for a terminal
-//! signature  a function's declaration and words → values
+//! frame       a frame's instructions → rows          rows       the tree while it grows
+//! known_code  what the frames of a code share        lines      rows → confirmed lines and names
+//! stack       the stack at each instruction          memory     pointers → compound values
+//! types       a type's words → its type in the ABI   signature  declarations and words → values
+//! open_call   arguments and results                  locals     what statements assign
+//! text        a row → a line for a terminal
 //! ```
 //!
 //! *Invariant.* A value is shown only if the stack has exactly the shape that the function's declaration calls for.
-//! Otherwise it has a [`Doubt`].
+//! Otherwise it has a [`Doubt`]. Only coverage decides which statements have run.
 
 mod frame;
+mod known_code;
+mod lines;
+mod locals;
+mod memory;
+mod open_call;
 mod rows;
 mod signature;
 mod stack;
 mod text;
+mod types;
 
 use crate::{Value, artifacts::Project};
-use alloy::primitives::Address;
+use alloy::primitives::{Address, B256};
+pub use alloy_json_abi::Param;
 use praline_chain::evm::trace::{
     costs::Costs,
     effects::{Effect, FrameEffects},
     paths::Frame,
 };
-use std::{collections::HashMap, ptr};
+use std::{
+    cell::Cell,
+    collections::{BTreeMap, HashMap},
+    ptr,
+    sync::Arc,
+};
 
 /// The rows of a transaction. Each is followed by its descendants.
 #[derive(Debug)]
@@ -32,7 +47,13 @@ pub struct CallTree<'a> {
     pub rows: Vec<Row<'a>>,
     /// The path and the text of each source to which a row refers.
     pub sources: Vec<(&'a str, &'a str)>,
-    /// Whether a limit has left out rows. Their gas counts for their parents.
+    /// For each source, whether it is from a package.
+    pub dependencies: Vec<bool>,
+    /// The members of each enum by its name in the ABI, unless two different ones have that name.
+    pub enums: BTreeMap<String, Vec<&'a str>>,
+    /// The short inputs that known code has hashed, such as the keys of mappings.
+    pub preimages: BTreeMap<B256, Vec<u8>>,
+    /// Whether a limit has left out assignments or rows. Their gas counts for their parents.
     pub is_truncated: bool,
 }
 
@@ -54,6 +75,10 @@ pub struct Row<'a> {
     pub line: Option<usize>,
     /// Its own function.
     pub code: Option<Code>,
+    /// The round of its parent in which it happened.
+    pub round: Option<usize>,
+    /// What its function has assigned to local variables, in order.
+    pub assignments: Vec<Assignment<'a>>,
 }
 
 /// A function in a source.
@@ -64,8 +89,40 @@ pub struct Code {
     pub source: usize,
     /// Its first and its last line.
     pub lines: [usize; 2],
-    /// The lines that have run, ascending.
+    /// The first lines of the statements that have run, ascending.
     pub executed: Vec<usize>,
+    /// The line at which it has failed.
+    pub failed_line: Option<usize>,
+    /// The rounds of all its loops, in order.
+    pub rounds: Vec<Round>,
+    /// What the user has to change to see its local variables.
+    pub no_locals: Option<&'static str>,
+}
+
+/// One round of a loop.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Round {
+    /// The first and the last line of the loop.
+    pub lines: [usize; 2],
+    /// The offset of the loop in its source.
+    pub statement: usize,
+    /// The round of the loop around it.
+    pub parent: Option<usize>,
+    /// The first lines of its statements that have run, without those in inner loops.
+    pub executed: Vec<usize>,
+}
+
+/// A new value of a local variable, a parameter or a named result.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Assignment<'a> {
+    /// The line on which the assignment begins.
+    pub line: usize,
+    /// The innermost round in which it happened.
+    pub round: Option<usize>,
+    /// The variable with its value.
+    pub slot: Slot<'a>,
 }
 
 /// The content of a row.
@@ -93,16 +150,20 @@ pub struct InternalCall<'a> {
     pub arguments: Vec<Slot<'a>>,
     /// Its results; none if it has not returned.
     pub results: Vec<Slot<'a>>,
+    /// The contract and the name of each function that it may be, if several share their code.
+    pub twins: Vec<(Option<&'a str>, &'a str)>,
 }
 
-/// An argument or a result.
+/// An argument, a result or a local variable.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Slot<'a> {
     /// Its name, which may be empty.
     pub name: &'a str,
-    /// The type of the ABI as which it is read, or else its declared type.
+    /// Its value type in the ABI, or else its declared type.
     pub kind: &'a str,
+    /// Its full type in the ABI, if its value can be read.
+    pub param: Option<Arc<Param>>,
     /// Its value.
     pub value: Result<Value, Doubt>,
 }
@@ -112,7 +173,7 @@ pub struct Slot<'a> {
 #[non_exhaustive]
 #[allow(missing_docs)] // the messages say it
 pub enum Doubt {
-    #[error("it refers to memory, storage, calldata or code")]
+    #[error("it refers to storage, to code, or to a type that Praline cannot resolve")]
     Reference,
     #[error("the compiler has removed, added or moved values of this function")]
     Reshaped,
@@ -120,6 +181,8 @@ pub enum Doubt {
     Merged,
     #[error("the transaction has computed too many values before it")]
     TooLate,
+    #[error("it is very large, or its data is not well-formed")]
+    Unreadable,
 }
 
 /// Returns the tree of an execution.
@@ -130,6 +193,7 @@ pub fn call_tree<'a>(
 ) -> CallTree<'a> {
     let mut rows = rows::Rows::new(&costs.frames, effects);
     let (mut contracts, mut codes) = (HashMap::new(), HashMap::new());
+    let value_room = Cell::new(memory::TREE_BYTES_MAX);
     for (index, frame) in costs.frames.iter().enumerate() {
         // A search hashes the code. The frames of an account share its bytes.
         let key = (frame.address, frame.code.as_ptr(), frame.code.len());
@@ -139,10 +203,18 @@ pub fn call_tree<'a>(
         let code = contract.and_then(|contract| {
             let known = codes.entry((ptr::from_ref(contract), frame.address.is_none()));
             known
-                .or_insert_with(|| frame::KnownCode::new(contract, frame))
+                .or_insert_with(|| known_code::KnownCode::new(contract, frame))
                 .as_ref()
         });
-        frame::add(&mut rows, costs, index, code);
+        frame::add(&mut rows, costs, index, code, &value_room);
     }
-    rows.into_tree()
+    let mut tree = lines::into_tree(rows);
+    for (name, members) in codes.values().flatten().flat_map(|code| code.types.enums()) {
+        let known = tree.enums.entry(name).or_insert_with(|| members.to_vec());
+        if known != members {
+            known.clear();
+        }
+    }
+    tree.enums.retain(|_, members| !members.is_empty());
+    tree
 }

@@ -64,6 +64,22 @@ pub(crate) fn decode_topic(mut param: Param, topic: B256) -> Option<Argument> {
     Some(Argument { param, value })
 }
 
+/// Decodes the value that begins `data`, within `room` bytes. A given `length` is not in the data.
+pub(crate) fn decode_at(
+    kind: &DynSolType,
+    data: &[u8],
+    length: Option<usize>,
+    room: &mut usize,
+) -> Option<Value> {
+    let mut reader = Reader { left: *room };
+    let value = match length {
+        Some(length) => reader.with_length(kind, data, length),
+        None => reader.value(kind, data),
+    };
+    *room = reader.left;
+    value
+}
+
 struct Reader {
     /// The remaining part of the limit.
     left: usize,
@@ -94,20 +110,26 @@ impl Reader {
         Some(values)
     }
 
+    /// Reads the content of a dynamic array, of bytes or of a string.
+    fn with_length(&mut self, kind: &DynSolType, data: &[u8], length: usize) -> Option<Value> {
+        if let DynSolType::Array(item) = kind {
+            return self
+                .sequence(std::iter::repeat_n(&**item, length), data)
+                .map(Value::List);
+        }
+        let bytes = data.get(..length)?;
+        self.spend(length)?;
+        Some(match kind {
+            DynSolType::String => Value::Text(String::from_utf8_lossy(bytes).into_owned()),
+            _ => Value::Bytes(bytes.to_vec()),
+        })
+    }
+
     fn value(&mut self, kind: &DynSolType, data: &[u8]) -> Option<Value> {
         self.spend(WORD)?;
         let items = match kind {
-            DynSolType::Bytes | DynSolType::String => {
-                let bytes = data.get(WORD..)?.get(..size(data)?)?;
-                self.spend(bytes.len())?;
-                return Some(match kind {
-                    DynSolType::String => Value::Text(String::from_utf8_lossy(bytes).into_owned()),
-                    _ => Value::Bytes(bytes.to_vec()),
-                });
-            }
-            DynSolType::Array(item) => {
-                let types = std::iter::repeat_n(&**item, size(data)?);
-                self.sequence(types, data.get(WORD..)?)
+            DynSolType::Bytes | DynSolType::String | DynSolType::Array(_) => {
+                return self.with_length(kind, data.get(WORD..)?, size(data)?);
             }
             DynSolType::FixedArray(item, count) => {
                 self.sequence(std::iter::repeat_n(&**item, *count), data)

@@ -1,211 +1,215 @@
 //! Turns the instructions of one frame into rows.
-//!
-//! A caller pushes its return address and then the arguments: the last one is on top, or with `viaIR` the first one.
-//! The function leaves its results in their place. With `viaIR`, the optimizer also drops constant and unused
-//! parameters, so the position of the return address must confirm that none is missing.
 
 use super::{
-    Doubt, Subject,
+    Subject,
+    known_code::KnownCode,
+    locals::Locals,
+    memory::Memory,
+    open_call::OpenCall,
     rows::Rows,
-    signature::{NamedTypes, Signature, slots, width},
     stack::{Stack, Word},
 };
 use crate::{
-    artifacts::Compiled,
-    code_map::{Span, mapped},
+    code_map::Span,
+    coverage::{
+        called_function,
+        runs::{FrameRuns, moment},
+    },
     outline::Function,
-    profile::{entry, program::Program, walk::Walk},
+    profile::{entry, tree::Place, walk::Walk},
 };
-use alloy::primitives::U256;
-use praline_chain::evm::trace::{costs::Costs, paths::Frame};
-use std::{
-    cell::RefCell,
-    collections::{HashMap, HashSet},
-    ptr,
-    rc::Rc,
+use alloy::primitives::{U256, keccak256};
+use praline_chain::evm::trace::{
+    costs::{Costs, Step},
+    effects::FrameEffects,
+    paths::Frame,
 };
+use std::{cell::Cell, collections::HashMap, ptr};
 
+const KECCAK256: u8 = 0x20;
 const JUMP: u8 = 0x56;
-const JUMPDEST: u8 = 0x5b;
+/// The limits on the hashed inputs that are listed, and on the size of each.
+const PREIMAGES_MAX: usize = 10_000;
+const PREIMAGE_BYTES_MAX: usize = 160;
 
-/// A code whose sources are known.
-pub(super) struct KnownCode<'a> {
-    contract: &'a Compiled,
-    program: Program<'a>,
-    types: NamedTypes<'a>,
-    /// The functions that have an entry of their own.
-    entered: HashSet<*const Function>,
-    /// Whether the map shows which of the two pipelines made the code, and so the order of arguments.
-    knows_order: bool,
-    signatures: RefCell<HashMap<*const Function, Rc<Signature<'a>>>>,
+/// A jump into a function that has not returned. The function may be a helper of the compiler.
+#[derive(Default)]
+struct Activation<'a> {
+    /// The number of pushes before it. A jump to one of these words ends it.
+    pushes: usize,
+    /// The row that has jumped, and the expression of its function that has led to this jump.
+    site: Option<(usize, Span<'a>)>,
+    locals: Locals<'a>,
 }
 
-impl<'a> KnownCode<'a> {
-    pub(super) fn new(contract: &'a Compiled, frame: &Frame) -> Option<Self> {
-        let is_creation = frame.address.is_none();
-        let program = Program::new(contract, &frame.code, is_creation)?;
-        let (map, sources) = contract.source_map(is_creation)?;
-        let (mut entered, mut knows_order) = (HashSet::new(), program.map.is_from_ir);
-        for instruction in mapped(&frame.code, map) {
-            let whole = program
-                .map
-                .span(instruction.pc)
-                .filter(|span| span.is_whole());
-            entered.extend(
-                whole
-                    .filter(|_| instruction.opcode == JUMPDEST)
-                    .map(|span| ptr::from_ref(span.function)),
-            );
-            // Without `viaIR`, the dispatcher's calls belong to their functions, and helpers have a source of their own.
-            let is_helper = instruction
-                .span
-                .is_some_and(|(number, _)| sources.keys().all(|known| *known < number));
-            knows_order |= is_helper || (whole.is_some() && instruction.jump == b'i');
-        }
-        Some(Self {
-            contract,
-            program,
-            types: NamedTypes::of(contract),
-            entered,
-            knows_order,
-            signatures: RefCell::default(),
-        })
-    }
+type Twins<'a> = Vec<(Span<'a>, bool)>;
 
-    fn signature(&self, function: &Span<'a>) -> Rc<Signature<'a>> {
-        let mut known = self.signatures.borrow_mut();
-        Rc::clone(
-            known
-                .entry(ptr::from_ref(function.function))
-                .or_insert_with(|| Rc::new(Signature::of(function, &self.types))),
-        )
-    }
-
-    /// Returns why the jump at `from` may not pass the values that the callee declares.
-    fn doubt(&self, from: u32, callee: &Span<'a>, signature: &Signature<'a>) -> Option<Doubt> {
-        if !self.knows_order && width(&signature.parameters) > 1 {
-            return Some(Doubt::Reshaped);
-        }
-        if !self.program.map.is_from_ir {
-            return None;
-        }
-        // The body of a modified function also takes its results as parameters, and has the same span.
-        if signature.has_modifiers && !signature.results.is_empty() {
-            return Some(Doubt::Reshaped);
-        }
-        let site = self.program.map.span(from).filter(|site| !site.is_whole());
-        (!site.is_some_and(|site| site.names(callee.function))).then_some(Doubt::Merged)
-    }
-
-    /// Returns whether words read the same for each namesake whose code the optimizer may have replaced by the callee's.
-    fn is_unambiguous(&self, callee: &Span<'a>, words: &[Word], are_results: bool) -> bool {
-        let own = self.signature(callee);
-        let numbers = |signature: &Signature<'a>| {
-            let slots = slots(
-                if are_results {
-                    &signature.results
-                } else {
-                    &signature.parameters
-                },
-                Ok(words),
-            );
-            slots.into_iter().map(|slot| {
-                slot.value
-                    .ok()
-                    .filter(|value| matches!(value, crate::Value::Number(_)))
-            })
-        };
-        let shape = |signature: &Signature<'_>| {
-            [&signature.parameters, &signature.results].map(|list| width(list))
-        };
-        let namesakes = self.program.named(&callee.function.name).iter();
-        namesakes
-            .filter(|other| !self.entered.contains(&ptr::from_ref(other.function)))
-            .map(|other| self.signature(other))
-            .filter(|other| shape(other) == shape(&own))
-            .all(|other| {
-                numbers(&other)
-                    .zip(numbers(&own))
-                    .all(|(other, own)| other.zip(own).is_none_or(|(other, own)| other == own))
-            })
-    }
+/// Follows a frame whose code is known.
+struct Reader<'c, 'a> {
+    code: &'c KnownCode<'a>,
+    entry: Option<&'a str>,
+    walk: Walk<'c, 'a>,
+    stack: Stack<'c>,
+    memory: Memory<'c>,
+    /// What coverage has found, with the latest call first.
+    judged: FrameRuns<'a>,
+    twins: HashMap<(*const Function, Option<&'a str>), Twins<'a>>,
+    open: Vec<(usize, OpenCall<'a>)>,
+    activations: Vec<Activation<'a>>,
+    /// The program counter and the target of the last instruction, if that was a jump.
+    jump: Option<(u32, Word)>,
 }
 
-/// An internal call that has not returned.
-struct OpenCall<'a> {
-    row: usize,
-    callee: Span<'a>,
-    signature: Rc<Signature<'a>>,
-    /// The height of the stack below the return address, the address itself, and the arguments.
-    base: usize,
-    words: Vec<Word>,
-    /// The instruction after the jump, to which most calls return.
-    next: U256,
-    doubt: Option<Doubt>,
-}
-
-impl<'a> OpenCall<'a> {
-    fn begin(
-        code: &KnownCode<'a>,
-        (row, callee): (usize, Span<'a>),
-        from: u32,
-        stack: &[Word],
+impl<'c, 'a> Reader<'c, 'a> {
+    fn new(
+        code: &'c KnownCode<'a>,
+        (home, frame, recorded): (Place, &'a Frame, &'a FrameEffects),
+        mut judged: FrameRuns<'a>,
+        value_room: &'c Cell<usize>,
     ) -> Self {
-        let signature = code.signature(&callee);
-        let base = stack.len().checked_sub(width(&signature.parameters) + 1);
+        let entry = entry(frame, Some(code.contract));
+        judged.runs.reverse();
         Self {
-            doubt: base.map_or(Some(Doubt::Reshaped), |_| {
-                code.doubt(from, &callee, &signature)
-            }),
-            words: stack[base.unwrap_or_default()..].to_vec(),
-            base: base.unwrap_or_default(),
-            next: U256::from(from + 1),
-            row,
-            callee,
-            signature,
+            code,
+            entry,
+            walk: Walk::new(&code.program, entry, home),
+            stack: Stack::new(&frame.code, &recorded.words),
+            memory: Memory::new(recorded, &frame.input, value_room),
+            judged,
+            twins: HashMap::new(),
+            open: Vec::new(),
+            activations: vec![Activation::default()],
+            jump: None,
         }
     }
 
-    /// Fills in the row. `exit` has the target of the jump that ended the call, and the stack after it.
-    fn end(self, code: &KnownCode<'a>, exit: Option<(Word, &[Word])>, rows: &mut Rows<'a>) {
-        let (address, mut arguments) = (
-            self.words.first().copied().unwrap_or_default(),
-            self.words.get(1..).unwrap_or_default().to_vec(),
+    /// Reads the instruction that makes `count` of them, and returns its row.
+    fn advance(&mut self, step: &Step, count: usize, rows: &mut Rows<'a>) -> Place {
+        let (code, now) = (self.code, moment(step.position));
+        let (place, span) = (
+            self.walk.advance(step, rows),
+            code.program.map.span(step.position.pc),
         );
-        let is_from_ir = code.program.map.is_from_ir;
-        let is_confirmed = address.push.is_some()
-            && match exit {
-                Some((target, _)) => target == address && !arguments.contains(&address),
-                None => {
-                    !is_from_ir
-                        || (address.value == Some(self.next)
-                            && arguments.iter().all(|word| word.value != address.value))
-                }
-            };
-        if is_from_ir {
-            arguments.reverse();
+        let jump = self.jump.take();
+        if let Some((from, target)) = jump {
+            self.follow_jump(from, target, rows);
         }
-        let checked = |words, are_results| match self.doubt {
-            Some(doubt) => Err(doubt),
-            None if !is_confirmed => Err(Doubt::Reshaped),
-            None if !code.is_unambiguous(&self.callee, words, are_results) => Err(Doubt::Merged),
-            None => Ok(words),
+        if let Some(span) = span.filter(|span| self.entry == Some(&span.function.name)) {
+            rows.name_frame(place, span);
+        }
+        while let Some((_, function, run)) = self.judged.runs.pop_if(|(begun, ..)| *begun <= now) {
+            rows.add_run(place, &function, run);
+        }
+        let own = span.filter(|span| rows.is_in_function(place, span));
+        let waiting = || {
+            self.activations
+                .last()?
+                .site
+                .as_ref()
+                .filter(|(row, _)| *row == place.node)
+                .map(|(_, span)| span)
         };
-        let Subject::Function(call) = rows.subject(self.row) else {
-            return;
-        };
-        call.arguments = slots(&self.signature.parameters, checked(&arguments, false));
-        if let Some((_, stack)) = exit {
-            let results = stack
-                .get(self.base..)
-                .filter(|words| words.len() == width(&self.signature.results));
-            call.results = slots(
-                &self.signature.results,
-                results
-                    .ok_or(Doubt::Reshaped)
-                    .and_then(|words| checked(words, true)),
+        rows.site = own.or_else(waiting).map(|span| (now, span.clone()));
+        let is_followed = code.no_locals.is_none() && self.judged.cut.is_none_or(|cut| now < cut);
+        let followed = span.filter(|_| is_followed);
+        if let Some((span, Activation { locals, .. })) = followed.zip(self.activations.last_mut()) {
+            match jump {
+                Some((from, _)) if code.program.is_call(from) && span.is_whole() => {
+                    locals.enter(code, span, self.stack.words.len());
+                }
+                Some(_) => {}
+                None => rows.assign(
+                    place,
+                    (now.0, now.1.saturating_sub(1)),
+                    locals.before(code, span, &self.stack.words, &self.memory),
+                ),
+            }
+        }
+        self.execute(step, count, place, rows);
+        if step.opcode != JUMP
+            && let Some((span, Activation { locals, .. })) =
+                followed.zip(self.activations.last_mut())
+        {
+            rows.assign(
+                place,
+                now,
+                locals.after(code, (step.opcode, span), &self.stack.words, &self.memory),
             );
         }
+        place
+    }
+
+    /// Ends the calls that a jump has left, and begins the one that it has entered.
+    fn follow_jump(&mut self, from: u32, target: Word, rows: &mut Rows<'a>) {
+        while let Some((_, call)) = self.open.pop_if(|(depth, _)| *depth > self.walk.depth()) {
+            self.end(call, Some((target, &self.stack.words)), rows);
+        }
+        if let Some((row, callee)) = rows.take_entered() {
+            let caller = rows.caller_name(row);
+            let twins = self.twins.entry((ptr::from_ref(callee.function), caller));
+            rows.set_twins(
+                row,
+                twins.or_insert_with(|| self.code.twins(&callee, caller, &self.judged.possible)),
+            );
+            let call = OpenCall::begin(
+                self.code,
+                (row, callee),
+                from,
+                &self.stack.words,
+                &self.memory,
+            );
+            self.open.push((self.walk.depth(), call));
+        }
+    }
+
+    fn end(&self, call: OpenCall<'a>, exit: Option<(Word, &[Word])>, rows: &mut Rows<'a>) {
+        if let Subject::Function(row) = rows.subject(call.row) {
+            call.end(self.code, exit, &self.memory, row);
+        }
+    }
+
+    fn execute(&mut self, step: &Step, count: usize, place: Place, rows: &mut Rows<'a>) {
+        match (step.opcode, &self.stack.words[..]) {
+            (JUMP, [.., target]) => {
+                self.jump = Some((step.position.pc, *target));
+                if self.code.program.is_call(step.position.pc) {
+                    let site = rows.site.clone().map(|(_, span)| (place.node, span));
+                    self.activations.push(Activation {
+                        pushes: self.stack.pushes,
+                        site,
+                        locals: Locals::default(),
+                    });
+                } else if let Some(push) = target.push {
+                    while self
+                        .activations
+                        .pop_if(|activation| activation.pushes >= push)
+                        .is_some()
+                    {}
+                }
+            }
+            (
+                KECCAK256,
+                [
+                    ..,
+                    Word {
+                        value: Some(length),
+                        ..
+                    },
+                    Word {
+                        value: Some(start), ..
+                    },
+                ],
+            ) if *length <= U256::from(PREIMAGE_BYTES_MAX)
+                && rows.preimages.len() < PREIMAGES_MAX =>
+            {
+                let input = self.memory.copy(*start, length.to());
+                rows.preimages
+                    .extend(input.map(|input| (keccak256(&input), input)));
+            }
+            _ => {}
+        }
+        self.stack.execute(step);
+        self.memory.execute(count);
     }
 }
 
@@ -215,46 +219,34 @@ pub(super) fn add<'a>(
     costs: &'a Costs,
     index: usize,
     code: Option<&KnownCode<'a>>,
+    value_room: &Cell<usize>,
 ) {
-    let Some((home, frame, recorded)) = rows.begin_frame(index) else {
+    let Some(begun @ (home, frame, recorded)) = rows.begin_frame(index, code) else {
         return;
     };
-    let name = entry(frame, code.map(|code| code.contract));
-    let mut walk = code.map(|code| (code, Walk::new(&code.program, name, home)));
-    let (mut stack, mut effects) = (
-        Stack::new(&frame.code, &recorded.words),
-        recorded.effects.iter().peekable(),
-    );
-    let (mut place, mut open, mut last_jump) = (
-        home,
-        Vec::<(usize, OpenCall<'a>)>::new(),
-        (0, Word::default()),
-    );
-    for (number, step) in costs.steps(index).enumerate() {
-        if let Some((code, walk)) = &mut walk {
-            place = walk.advance(&step, rows);
-            while let Some((_, call)) = open.pop_if(|(depth, _)| *depth > walk.depth()) {
-                call.end(code, Some((last_jump.1, &stack.words)), rows);
-            }
-            if let Some(entered) = rows.take_entered() {
-                open.push((
-                    walk.depth(),
-                    OpenCall::begin(code, entered, last_jump.0, &stack.words),
-                ));
-            }
-            if let Some(span) = code.program.map.span(step.position.pc) {
-                rows.visit(place, span, name);
-            }
-            if step.opcode == JUMP {
-                last_jump = (
-                    step.position.pc,
-                    stack.words.last().copied().unwrap_or_default(),
-                );
-            }
-            stack.execute(&step);
+    let mut reader = code.map(|code| {
+        if let Some(function) = frame
+            .address
+            .and_then(|_| called_function(code.contract, &frame.input))
+        {
+            rows.name_frame(home, &function);
+        }
+        let judged = FrameRuns::of(
+            code.contract,
+            frame,
+            &rows.inner_frames(index),
+            rows.detail_room,
+        );
+        rows.is_truncated |= judged.cut.is_some();
+        Reader::new(code, begun, judged, value_room)
+    });
+    let (mut place, mut effects) = (home, recorded.effects.iter().peekable());
+    for (step, count) in costs.steps(index).zip(1..) {
+        if let Some(reader) = &mut reader {
+            place = reader.advance(&step, count, rows);
         }
         rows.charge(place, step.gas);
-        while let Some((_, effect)) = effects.next_if(|(begun, _)| *begun <= number + 1) {
+        while let Some((_, effect)) = effects.next_if(|(begun, _)| *begun <= count) {
             rows.add(place, Subject::Effect(effect, frame.address));
         }
         rows.add_frame_at(place, index, step.position);
@@ -262,9 +254,9 @@ pub(super) fn add<'a>(
     for (_, effect) in effects {
         rows.add(place, Subject::Effect(effect, frame.address));
     }
-    if let Some(code) = code {
-        for (_, call) in open {
-            call.end(code, None, rows);
+    if let Some(mut reader) = reader {
+        while let Some((_, call)) = reader.open.pop() {
+            reader.end(call, None, rows);
         }
     }
     if !frame.has_succeeded {

@@ -1,69 +1,106 @@
 //! Collects the rows of a call tree. The children of a row are in the order in which they happened.
 
-use super::{CallTree, Code, InternalCall, Row, Subject};
+use super::{InternalCall, Slot, Subject, known_code::KnownCode, locals::Assigned};
 use crate::{
+    Compiled,
     code_map::Span,
-    outline::Source,
+    coverage::runs::{Moment, Run},
+    outline::Function,
     profile::{program::is_modifier, tree::Place, walk::Functions},
 };
+use alloy::primitives::B256;
 use praline_chain::evm::trace::{
     effects::FrameEffects,
     paths::{Frame, Position},
 };
 use std::{
-    collections::{BTreeSet, VecDeque},
+    collections::{BTreeMap, HashMap, VecDeque},
     ptr,
 };
 
 /// The limit on the rows. Functions, writes and events leave the last fifth to calls. `docs/limits.md` states it.
 const ROWS_MAX: usize = 10_000;
 
-struct Node<'a> {
-    subject: Subject<'a>,
-    parent: usize,
-    children: Vec<usize>,
-    gas: u64,
-    has_failed: bool,
-    /// The offset of the expression in its parent's function that led to it.
-    origin: Option<usize>,
-    function: Option<Span<'a>>,
-    /// The offsets of its function's expressions that have run, and of the last one.
-    executed: BTreeSet<usize>,
-    last: Option<usize>,
+/// The limit on the assignments and the rounds of loops together. `docs/limits.md` states it.
+const DETAILS_MAX: usize = 30_000;
+
+/// An expression, and the instruction at which it ran.
+pub(super) type Site<'a> = (Moment, Span<'a>);
+
+/// How the code of a row was built.
+#[derive(Clone, Copy)]
+pub(super) struct Origin<'a> {
+    pub(super) contract: &'a Compiled,
+    pub(super) is_plain: bool,
+    pub(super) no_locals: Option<&'static str>,
+}
+
+pub(super) struct Node<'a> {
+    pub(super) subject: Subject<'a>,
+    pub(super) parent: usize,
+    pub(super) children: Vec<usize>,
+    pub(super) gas: u64,
+    pub(super) has_failed: bool,
+    /// What has led to it in its parent's function, and what ran last in its own if it has failed.
+    pub(super) site: Option<Site<'a>>,
+    pub(super) last_site: Option<Site<'a>>,
+    pub(super) function: Option<(Span<'a>, Origin<'a>)>,
+    /// See [`KnownCode::twins`].
+    pub(super) twins: Vec<(Span<'a>, bool)>,
     /// The row in which a modifier goes on after the function's body.
     sequel: Option<usize>,
-    /// The gas and the expressions since the body, which move to that row if the modifier gets one.
-    after_body: (u64, BTreeSet<usize>),
+    /// The gas since the body, which moves to that row if the modifier gets one.
+    late_gas: u64,
 }
 
 impl<'a> Node<'a> {
-    fn new(subject: Subject<'a>, parent: usize, origin: Option<usize>) -> Self {
+    fn new(subject: Subject<'a>, parent: usize, site: Option<Site<'a>>) -> Self {
         Self {
             subject,
             parent,
             children: Vec::new(),
             gas: 0,
             has_failed: false,
-            origin,
+            site,
+            last_site: None,
             function: None,
-            executed: BTreeSet::new(),
-            last: None,
+            twins: Vec::new(),
             sequel: None,
-            after_body: (0, BTreeSet::new()),
+            late_gas: 0,
         }
+    }
+
+    pub(super) fn is_modifier(&self) -> bool {
+        matches!(&self.subject, Subject::Function(call) if call.is_modifier)
     }
 }
 
+/// What a function or a modifier has done in its own statements.
+#[derive(Default)]
+pub(super) struct Details<'a> {
+    pub(super) run: Option<Run>,
+    pub(super) assignments: Vec<(Site<'a>, Slot<'a>)>,
+}
+
+#[derive(Default)]
 pub(super) struct Rows<'a> {
     frames: Vec<(&'a Frame, &'a FrameEffects)>,
     /// For each frame its inner frames that have no row yet, and its own row.
     inner: Vec<VecDeque<(Position, usize)>>,
     homes: Vec<Option<usize>>,
     /// A parent precedes its children.
-    nodes: Vec<Node<'a>>,
+    pub(super) nodes: Vec<Node<'a>>,
+    /// By the row of a function, and by that function or one of its modifiers.
+    pub(super) details: HashMap<(usize, *const Function), Details<'a>>,
+    /// What is left of [`DETAILS_MAX`].
+    pub(super) detail_room: usize,
+    pub(super) preimages: BTreeMap<B256, Vec<u8>>,
+    /// The running expression of the current row's function, if an instruction shows it.
+    pub(super) site: Option<Site<'a>>,
+    origin: Option<Origin<'a>>,
     /// The function that the last instruction has begun.
     entered: Option<(usize, Span<'a>)>,
-    is_truncated: bool,
+    pub(super) is_truncated: bool,
 }
 
 impl<'a> Functions<'a> for Rows<'a> {
@@ -75,6 +112,7 @@ impl<'a> Functions<'a> for Rows<'a> {
             is_modifier,
             arguments: Vec::new(),
             results: Vec::new(),
+            twins: Vec::new(),
         };
         let Some(node) = self.add(caller, Subject::Function(call)) else {
             return Place {
@@ -82,7 +120,7 @@ impl<'a> Functions<'a> for Rows<'a> {
                 ..caller
             };
         };
-        self.nodes[node].function = Some(span.clone());
+        self.nodes[node].function = Some(span.clone()).zip(self.origin);
         self.entered = (!is_modifier).then(|| (node, span.clone()));
         Place {
             node,
@@ -111,13 +149,23 @@ impl<'a> Rows<'a> {
                 .collect(),
             frames,
             inner,
-            entered: None,
-            is_truncated: false,
+            detail_room: DETAILS_MAX,
+            ..Self::default()
         }
     }
 
     /// Returns a frame with its row, unless the limit has left it out.
-    pub(super) fn begin_frame(&self, index: usize) -> Option<(Place, &'a Frame, &'a FrameEffects)> {
+    pub(super) fn begin_frame(
+        &mut self,
+        index: usize,
+        code: Option<&KnownCode<'a>>,
+    ) -> Option<(Place, &'a Frame, &'a FrameEffects)> {
+        self.site = None;
+        self.origin = code.map(|code| Origin {
+            contract: code.contract,
+            is_plain: code.is_plain,
+            no_locals: code.no_locals,
+        });
         let (node, (frame, effects)) = ((*self.homes.get(index)?)?, self.frames[index]);
         Some((
             Place {
@@ -144,8 +192,7 @@ impl<'a> Rows<'a> {
     /// Returns whether a row is a modifier that later rows have interrupted.
     fn is_after_body(&self, index: usize) -> bool {
         let node = &self.nodes[index];
-        matches!(&node.subject, Subject::Function(call) if call.is_modifier)
-            && self.nodes[node.parent].children.last() != Some(&index)
+        node.is_modifier() && self.nodes[node.parent].children.last() != Some(&index)
     }
 
     /// Adds a row, unless the tree is full.
@@ -160,23 +207,19 @@ impl<'a> Rows<'a> {
             return None;
         }
         let mut parent = self.current(place);
-        let origin = self.nodes[parent].last;
         if self.is_after_body(parent) {
             let node = &mut self.nodes[parent];
-            let (gas, executed) = std::mem::take(&mut node.after_body);
+            let gas = std::mem::take(&mut node.late_gas);
             node.gas -= gas;
-            node.executed = &node.executed - &executed;
             let sequel = Node {
                 function: node.function.clone(),
                 gas,
-                executed,
-                last: origin,
-                ..Node::new(node.subject.clone(), node.parent, node.origin)
+                ..Node::new(node.subject.clone(), node.parent, None)
             };
             parent = self.push(sequel);
             self.nodes[place.node].sequel = Some(parent);
         }
-        Some(self.push(Node::new(subject, parent, origin)))
+        Some(self.push(Node::new(subject, parent, self.site.clone())))
     }
 
     fn push(&mut self, node: Node<'a>) -> usize {
@@ -199,27 +242,76 @@ impl<'a> Rows<'a> {
         let node = self.current(place);
         self.nodes[node].gas = self.nodes[node].gas.saturating_add(gas);
         if self.is_after_body(node) {
-            let late_gas = &mut self.nodes[node].after_body.0;
+            let late_gas = &mut self.nodes[node].late_gas;
             *late_gas = late_gas.saturating_add(gas);
         }
     }
 
-    /// Records that an instruction with this span has run. `entry` is the name of the frame's own function.
-    pub(super) fn visit(&mut self, place: Place, span: &Span<'a>, entry: Option<&str>) {
-        let index = self.current(place);
-        let is_after_body = self.is_after_body(index);
-        let node = &mut self.nodes[index];
-        if node.function.is_none() && entry == Some(&span.function.name) {
-            node.function = Some(span.clone());
+    pub(super) fn inner_frames(&self, index: usize) -> Vec<(Position, &'a Frame)> {
+        self.inner[index]
+            .iter()
+            .map(|(position, inner)| (*position, self.frames[*inner].0))
+            .collect()
+    }
+
+    /// Gives the row of a frame its function, unless it has one.
+    pub(super) fn name_frame(&mut self, place: Place, function: &Span<'a>) {
+        if let unnamed @ None = &mut self.nodes[place.node].function {
+            *unnamed = Some(function.clone()).zip(self.origin);
         }
-        let is_own = node
-            .function
-            .as_ref()
-            .is_some_and(|function| span.is_in(function.function));
-        if is_own && !span.is_whole() && node.last != Some(span.bytes.start) {
-            node.last = Some(span.bytes.start);
-            if node.executed.insert(span.bytes.start) && is_after_body {
-                node.after_body.1.insert(span.bytes.start);
+    }
+
+    pub(super) fn is_in_function(&self, place: Place, span: &Span<'a>) -> bool {
+        let function = self.nodes[place.node].function.as_ref();
+        !place.is_substitute && function.is_some_and(|(function, _)| span.is_in(function.function))
+    }
+
+    pub(super) fn caller_name(&self, row: usize) -> Option<&'a str> {
+        let (caller, _) = self.nodes[self.nodes[row].parent].function.as_ref()?;
+        Some(&caller.function.name)
+    }
+
+    pub(super) fn set_twins(&mut self, row: usize, twins: &[(Span<'a>, bool)]) {
+        self.nodes[row].twins = twins.to_vec();
+    }
+
+    /// Returns the key of what a function or a modifier does in a row. A modifier may have two
+    /// rows, or get its row late, so it uses that of its function.
+    pub(super) fn details_key(&self, row: usize, function: &Span<'a>) -> (usize, *const Function) {
+        let node = &self.nodes[row];
+        (
+            if node.is_modifier() { node.parent } else { row },
+            ptr::from_ref(function.function),
+        )
+    }
+
+    /// Adds what coverage has found for a call that begins in a row.
+    pub(super) fn add_run(&mut self, place: Place, function: &Span<'a>, run: Run) {
+        if place.is_substitute {
+            return;
+        }
+        self.detail_room = self.detail_room.saturating_sub(run.rounds.len());
+        let details = self
+            .details
+            .entry(self.details_key(place.node, function))
+            .or_default();
+        // A later one is a recursive call that has no row of its own.
+        details.run.get_or_insert(run);
+    }
+
+    pub(super) fn assign(&mut self, place: Place, now: Moment, assigned: Option<Assigned<'a>>) {
+        let Some((span, slots)) = assigned.filter(|_| !place.is_substitute) else {
+            return;
+        };
+        let details = self
+            .details
+            .entry(self.details_key(place.node, &span))
+            .or_default();
+        for slot in slots.into_iter().filter(|slot| slot.param.is_some()) {
+            self.is_truncated |= self.detail_room == 0;
+            if let Some(room) = self.detail_room.checked_sub(1) {
+                self.detail_room = room;
+                details.assignments.push(((now, span.clone()), slot));
             }
         }
     }
@@ -227,6 +319,7 @@ impl<'a> Rows<'a> {
     /// Marks the rows from a frame's last instruction up to the frame.
     pub(super) fn mark_failed(&mut self, place: Place, home: Place) {
         let mut index = self.current(place);
+        self.nodes[index].last_site = self.site.take();
         while index > home.node {
             self.nodes[index].has_failed = true;
             index = self.nodes[index].parent;
@@ -234,7 +327,8 @@ impl<'a> Rows<'a> {
         self.nodes[home.node].has_failed = true;
     }
 
-    pub(super) fn into_tree(mut self) -> CallTree<'a> {
+    /// Adds the gas of each row to that of its parent.
+    pub(super) fn sum_gas(&mut self) {
         for index in (0..self.nodes.len()).rev() {
             let Node { parent, gas, .. } = self.nodes[index];
             match self.nodes[index].subject {
@@ -242,85 +336,6 @@ impl<'a> Rows<'a> {
                 Subject::Call(frame, _) => self.nodes[index].gas = frame.gas,
                 _ => self.nodes[parent].gas = self.nodes[parent].gas.saturating_add(gas),
             }
-        }
-        let (mut files, mut rows) = (Files::default(), Vec::new());
-        let mut waiting = Vec::from_iter(self.nodes.first().map(|root| (root, 0, false)));
-        while let Some((node, depth, is_undone)) = waiting.pop() {
-            let caller = self.nodes[node.parent].function.as_ref();
-            let children = node.children.iter().rev();
-            waiting.extend(
-                children
-                    .map(|child| (&self.nodes[*child], depth + 1, is_undone || node.has_failed)),
-            );
-            rows.push(Row {
-                depth,
-                subject: node.subject.clone(),
-                gas: node.gas,
-                has_failed: node.has_failed,
-                is_undone,
-                line: caller
-                    .zip(node.origin)
-                    .map(|(caller, offset)| files.locate(caller.source, offset).1),
-                code: node
-                    .function
-                    .as_ref()
-                    .map(|function| files.code(function, &node.executed)),
-            });
-        }
-        let sources = files
-            .0
-            .iter()
-            .map(|(source, _)| (source.path.as_str(), source.text.as_str()))
-            .collect();
-        CallTree {
-            rows,
-            sources,
-            is_truncated: self.is_truncated,
-        }
-    }
-}
-
-/// The sources that rows refer to, each with the offsets of its line ends.
-#[derive(Default)]
-struct Files<'a>(Vec<(&'a Source, Vec<usize>)>);
-
-impl<'a> Files<'a> {
-    /// Returns the index of a source, and the line of an offset in it.
-    fn locate(&mut self, source: &'a Source, offset: usize) -> (usize, usize) {
-        let index = self
-            .0
-            .iter()
-            .position(|(known, _)| ptr::eq(*known, source))
-            .unwrap_or_else(|| {
-                self.0.push((
-                    source,
-                    source
-                        .text
-                        .match_indices('\n')
-                        .map(|(end, _)| end)
-                        .collect(),
-                ));
-                self.0.len() - 1
-            });
-        (
-            index,
-            1 + self.0[index].1.partition_point(|end| *end < offset),
-        )
-    }
-
-    fn code(&mut self, span: &Span<'a>, executed: &BTreeSet<usize>) -> Code {
-        let range = &span.function.range;
-        let [(source, first), (_, last)] =
-            [range.start, range.end].map(|offset| self.locate(span.source, offset));
-        let mut executed: Vec<_> = executed
-            .iter()
-            .map(|offset| self.locate(span.source, *offset).1)
-            .collect();
-        executed.dedup();
-        Code {
-            source,
-            lines: [first, last],
-            executed,
         }
     }
 }

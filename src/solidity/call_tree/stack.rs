@@ -8,8 +8,8 @@ const PUSH0: u8 = 0x5f;
 const PUSH32: u8 = 0x7f;
 const DUP1: u8 = 0x80;
 const DUP16: u8 = 0x8f;
-const SWAP1: u8 = 0x90;
-const SWAP16: u8 = 0x9f;
+pub(super) const SWAP1: u8 = 0x90;
+pub(super) const SWAP16: u8 = 0x9f;
 /// `DUPN`, `SWAPN` and `EXCHANGE` of EIP-8024.
 const DEEP_ACCESS: std::ops::RangeInclusive<u8> = 0xe6..=0xe8;
 
@@ -26,7 +26,7 @@ pub(super) struct Stack<'a> {
     pub(super) words: Vec<Word>,
     code: &'a [u8],
     computed: slice::Iter<'a, U256>,
-    pushes: usize,
+    pub(super) pushes: usize,
 }
 
 impl<'a> Stack<'a> {

@@ -1,21 +1,58 @@
 //! Describes the rows of a call tree for a terminal.
 
-use super::{InternalCall, Slot, Subject};
+use super::{CallTree, InternalCall, Slot, Subject};
 use crate::{Cause, Narrative, values::Notation};
 use alloy::primitives::{Address, U256};
+use alloy_json_abi::Param;
 use praline_chain::evm::trace::{
     console::line_of_call,
     effects::{Effect, FrameEffects},
     paths::Frame,
     tree::TreeNames as _,
 };
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Writes a word in hex, because its type is not known here: it may hold a negative number, or several values.
 fn word_text(word: U256) -> String {
     format!("{word:#x}")
 }
 
-impl Narrative<'_> {
+impl<'a> Narrative<'a> {
+    /// Names the enums of a tree, and tells its instances of one contract apart.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of_tree(mut self, tree: &'a CallTree<'a>) -> Self {
+        let mut instances = BTreeMap::<String, BTreeSet<Address>>::new();
+        let mut addresses = BTreeSet::new();
+        for row in &tree.rows {
+            match &row.subject {
+                Subject::Call(frame, _) if !frame.is_delegated => {
+                    addresses.extend(frame.address.or(frame.created));
+                }
+                Subject::Function(call) => {
+                    addresses.extend(call.arguments.iter().chain(&call.results).filter_map(
+                        |slot| match slot.value {
+                            Ok(crate::Value::Address(address)) => Some(address),
+                            _ => None,
+                        },
+                    ));
+                }
+                _ => {}
+            }
+        }
+        for address in addresses {
+            instances
+                .entry(self.address(address))
+                .or_default()
+                .insert(address);
+        }
+        for (name, addresses) in instances.into_iter().filter(|(_, all)| all.len() > 1) {
+            self.label_instances(&name, &addresses);
+        }
+        self.enums = Some(&tree.enums);
+        self
+    }
+
     /// Describes a row in one line.
     #[doc(hidden)]
     pub fn row(&self, subject: &Subject<'_>) -> String {
@@ -74,7 +111,9 @@ impl Narrative<'_> {
         let slot = |slot: &Slot<'_>| {
             let value = slot.value.as_ref().map_or_else(
                 |_| "?".to_owned(),
-                |value| self.value_text(slot.kind, value),
+                |value| {
+                    self.argument_text(slot.param.as_deref().unwrap_or(&Param::default()), value)
+                },
             );
             if slot.name.is_empty() {
                 value
@@ -84,11 +123,20 @@ impl Narrative<'_> {
         };
         let [arguments, results] = [&call.arguments, &call.results]
             .map(|slots| slots.iter().map(slot).collect::<Vec<_>>().join(", "));
-        let name = call.contract.map_or_else(
-            || call.name.to_owned(),
-            |contract| format!("{contract}::{}", call.name),
-        );
+        let qualified = |(contract, name): &(Option<&str>, &str)| {
+            contract.map_or_else(
+                || (*name).to_owned(),
+                |contract| format!("{contract}::{name}"),
+            )
+        };
+        let name = qualified(&(call.contract, call.name));
         match (call.is_modifier, results.is_empty()) {
+            _ if !call.twins.is_empty() => call
+                .twins
+                .iter()
+                .map(qualified)
+                .collect::<Vec<_>>()
+                .join(" or "),
             (true, _) => format!("modifier {name}"),
             (false, true) => format!("{name}({arguments})"),
             (false, false) => format!("{name}({arguments}) → {results}"),

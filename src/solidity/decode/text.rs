@@ -9,7 +9,9 @@ use alloy::primitives::{
     Address, Bytes, LogData, U256, hex,
     utils::{format_ether, format_units},
 };
+use alloy_json_abi::{InternalType, Param};
 use praline_chain::evm::trace::tree::{NamedCall, TreeNames};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The limit on the characters of a call's arguments.
 const ARGUMENTS_MAX: usize = 1_000;
@@ -31,6 +33,8 @@ const WITH_AMOUNTS: [&str; 12] = [
 ];
 /// The limit on the length of a symbol, which any contract chooses.
 const SYMBOL_MAX: usize = 16;
+/// The limit on the instances of a contract that are asked for their symbols.
+const SYMBOLS_MAX: usize = 32;
 
 /// Writes texts with the names of contracts and of dev accounts.
 #[derive(Debug)]
@@ -38,6 +42,9 @@ pub struct Narrative<'a> {
     pub(crate) decoder: Decoder<'a>,
     accounts: &'a [Address],
     has_units: bool,
+    /// The names of contracts that have several instances.
+    labels: BTreeMap<Address, String>,
+    pub(crate) enums: Option<&'a BTreeMap<String, Vec<&'a str>>>,
 }
 
 impl<'a> Narrative<'a> {
@@ -47,6 +54,8 @@ impl<'a> Narrative<'a> {
             decoder,
             accounts,
             has_units: false,
+            labels: BTreeMap::new(),
+            enums: None,
         }
     }
 
@@ -164,8 +173,78 @@ impl<'a> Narrative<'a> {
     fn name(&self, address: Address) -> Option<String> {
         match self.accounts.iter().position(|own| *own == address) {
             Some(index) => Some(format!("Account {index}")),
-            None => self.decoder.identity(address)?.name,
+            None => self
+                .labels
+                .get(&address)
+                .cloned()
+                .or_else(|| self.decoder.identity(address)?.name),
         }
+    }
+
+    /// Adds its token's symbol to the name of each instance, or else a part of its address.
+    pub(crate) fn label_instances(&mut self, name: &str, addresses: &BTreeSet<Address>) {
+        let symbol = |address: &Address| {
+            self.decoder
+                .unit(*address)
+                .symbol
+                .filter(|symbol| is_plain(symbol))
+        };
+        let mut marks: Vec<_> = addresses
+            .iter()
+            .take(SYMBOLS_MAX)
+            .filter_map(symbol)
+            .collect();
+        if marks.iter().collect::<BTreeSet<_>>().len() < addresses.len() {
+            let short = |text: String| format!("{}…{}", &text[..6], &text[38..]);
+            marks = addresses
+                .iter()
+                .map(|address| short(address.to_string()))
+                .collect();
+        }
+        self.labels.extend(
+            addresses
+                .iter()
+                .zip(marks)
+                .map(|(address, mark)| (*address, format!("{name}[{mark}]"))),
+        );
+    }
+
+    /// Puts the names of enums' members in place of their numbers. `kind` is the type of the value,
+    /// which may be an item of the parameter.
+    fn with_members(&self, param: &Param, kind: &str, value: &Value) -> Value {
+        match (value, &param.internal_type, self.enums) {
+            (Value::List(items), _, Some(_)) => Value::List(match kind.rsplit_once('[') {
+                Some((kind, _)) => items
+                    .iter()
+                    .map(|item| self.with_members(param, kind, item))
+                    .collect(),
+                None => param
+                    .components
+                    .iter()
+                    .zip(items)
+                    .map(|(field, item)| self.with_members(field, &field.ty, item))
+                    .collect(),
+            }),
+            (Value::Number(digits), Some(InternalType::Enum { contract, ty }), Some(enums)) => {
+                let name = ty.split('[').next().unwrap_or(ty);
+                let key = contract
+                    .as_ref()
+                    .map_or_else(|| name.to_owned(), |contract| format!("{contract}.{name}"));
+                let member = || enums.get(&key)?.get(digits.parse::<usize>().ok()?);
+                Value::Number(
+                    member().map_or_else(|| digits.clone(), |member| format!("{name}.{member}")),
+                )
+            }
+            _ => value.clone(),
+        }
+    }
+
+    pub(crate) fn argument_text(&self, param: &Param, value: &Value) -> String {
+        Notation::Brief(&|address| self.address(address)).value(
+            &param.ty,
+            &param.components,
+            &self.with_members(param, &param.ty, value),
+        )
     }
 
     pub(crate) fn address(&self, address: Address) -> String {
@@ -173,7 +252,11 @@ impl<'a> Narrative<'a> {
     }
 
     pub(crate) fn list(&self, arguments: &[Argument]) -> String {
-        let mut text = Notation::Brief(&|address| self.address(address)).list(arguments);
+        let field = |Argument { param, value }: &Argument| match param.name.as_str() {
+            "" => self.argument_text(param, value),
+            name => format!("{name}: {}", self.argument_text(param, value)),
+        };
+        let mut text = arguments.iter().map(field).collect::<Vec<_>>().join(", ");
         if let Some((end, _)) = text.char_indices().nth(ARGUMENTS_MAX) {
             text.replace_range(end.., "…");
         }
@@ -181,13 +264,14 @@ impl<'a> Narrative<'a> {
     }
 }
 
+fn is_plain(symbol: &str) -> bool {
+    (1..=SYMBOL_MAX).contains(&symbol.len())
+        && symbol.bytes().all(|byte| byte.is_ascii_alphanumeric())
+}
+
 /// Returns `2.5 USDX`. Without a plain symbol, the number would look like one of the smallest units.
 fn amount(number: U256, unit: &Unit) -> Option<String> {
-    let is_plain = |symbol: &&str| {
-        (1..=SYMBOL_MAX).contains(&symbol.len())
-            && symbol.bytes().all(|byte| byte.is_ascii_alphanumeric())
-    };
-    let symbol = unit.symbol.as_deref().filter(is_plain)?;
+    let symbol = unit.symbol.as_deref().filter(|symbol| is_plain(symbol))?;
     let text = format_units(number, unit.decimals?).ok()?;
     let (whole, fraction) = text.split_once('.').unwrap_or((&text, ""));
     Some(match fraction.trim_end_matches('0') {
@@ -232,9 +316,8 @@ impl TreeNames for Narrative<'_> {
         let Decoded {
             name, arguments, ..
         } = self.decoder.event(emitter, log)?;
-        let named = |address| self.address(address);
         let field = |(index, Argument { param, value }): (usize, Argument)| {
-            let text = Notation::Brief(&named).value(&param.ty, &param.components, &value);
+            let text = self.argument_text(&param, &value);
             let name = Some(param.name).filter(|name| !name.is_empty());
             (name.unwrap_or_else(|| format!("param{index}")), text)
         };

@@ -78,7 +78,7 @@ impl<'a> Program<'a> {
     }
 
     /// Returns whether the source map marks an instruction as a jump into a function, also one of the compiler.
-    pub(super) fn is_call(&self, pc: u32) -> bool {
+    pub(crate) fn is_call(&self, pc: u32) -> bool {
         self.calls.contains_key(&pc)
     }
 
@@ -107,7 +107,7 @@ impl<'a> Program<'a> {
     }
 
     /// Returns the names that the functions with a name can call, also through others, which may be inlined.
-    fn reach(&self, name: &'a str) -> Rc<HashSet<&'a str>> {
+    pub(crate) fn reach(&self, name: &'a str) -> Rc<HashSet<&'a str>> {
         let mut known = self.reaches.borrow_mut();
         Rc::clone(known.entry(name).or_insert_with(|| {
             let (mut found, mut waiting) = (HashSet::new(), vec![name]);
