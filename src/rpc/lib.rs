@@ -54,6 +54,7 @@ pub use fuzz::body as fuzz_body;
 pub use praline_solidity::ContractNames;
 pub use protocol::{
     error::{ErrorProfile, Failures, UNAUTHORIZED},
+    format::tree_text::tree_text,
     like::Like,
     limits::{CallGas, Limits},
 };

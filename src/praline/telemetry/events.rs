@@ -183,7 +183,9 @@ impl Printer {
                     None => (asked(), quoted(&message).into_owned()),
                 };
                 let (mark, style) = (origin.mark(), self.style());
-                let key = format!("{mark}{call}{failure}");
+                // Each repetition has a link of its own.
+                let unlinked = failure.split("#/failure/").next().unwrap_or_default();
+                let key = format!("{mark}{call}{unlinked}");
                 let request = style.mark(Mark::Faint, format!("in {method}"));
                 let text = format!(
                     "\n{}    {request} {call}\n",

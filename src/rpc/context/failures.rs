@@ -3,8 +3,12 @@
 use super::{
     call::Call,
     execution::{at, call_gas},
+    host::random,
     meter,
-    report::{failed_calls::FailedCall, narration::explanation},
+    report::{
+        kept_failures::{FailedCall, FailureId, KeptContext},
+        narration::{debug_link, explanation},
+    },
     traces::{find_transaction, run_traced, with_block},
 };
 use crate::protocol::error::RpcError;
@@ -37,18 +41,21 @@ pub(crate) async fn of_transaction(
     .await
 }
 
+/// Does the same for a call, and also returns what it needs to run again.
 pub(crate) async fn of_call(
     call: &Call,
     traced: Arc<TracedCall>,
     id: BlockId,
-) -> Result<Option<StackTrace>, RpcError> {
+) -> Result<Option<(StackTrace, KeptContext)>, RpcError> {
     let lookup = call.lookup();
     let call_gas = call_gas(call, traced.request.gas);
     run_traced(call, None, move |view, limits, _| {
-        let frame = at(view, id, call_gas, |context| {
-            Ok(failed_run::of_call(context, &traced, limits)?)
+        let (frame, kept) = at(view, id, call_gas, |context| {
+            Ok(KeptContext::record(view, context, |context| {
+                failed_run::of_call(context, &traced, limits)
+            }))
         })?;
-        Ok(frame.map(|frame| explain(&frame, &lookup.project(view))))
+        Ok(frame?.map(|frame| (explain(&frame, &lookup.project(view)), kept)))
     })
     .await
 }
@@ -92,18 +99,22 @@ async fn report_failure(
 ) -> Option<(StackTrace, Option<String>)> {
     meter::count_call(call, &traced, id, true).await;
     // The chain may have changed between the two runs.
-    let trace = of_call(call, Arc::clone(&traced), id).await.ok()?;
-    let trace = trace.filter(|trace| trace.data[..] == *data)?;
-    let request = &traced.request;
-    let failed = FailedCall {
+    let found = of_call(call, Arc::clone(&traced), id).await.ok()?;
+    let (trace, context) = found.filter(|(trace, _)| trace.data[..] == *data)?;
+    let failed = Arc::new(FailedCall {
         method: call.method,
         at_ms: call.backend.now_ms(),
-        from: request.from,
-        to: request.to.and_then(|to| to.to().copied()),
-        input: request.input.input().cloned().unwrap_or_default(),
-    };
-    call.printer().failed_calls.add(&failed, &trace);
-    let logged = explanation(call, traced, &trace).await;
+        call: Arc::clone(&traced),
+        context,
+    });
+    // A node in a tab builds no call trees.
+    let kept = random(&*call.node.host)
+        .ok()
+        .map(FailureId::new)
+        .filter(|id| cfg!(feature = "server") && call.node.kept_failures.add(*id, &failed));
+    call.printer().failed_calls.add(kept, &failed, &trace);
+    let link = kept.map(|id| debug_link(call, format_args!("failure/{id}")));
+    let logged = explanation(call, traced, &trace, link.unwrap_or_default()).await;
     Some((trace, logged))
 }
 

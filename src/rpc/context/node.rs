@@ -5,7 +5,7 @@ use super::{
     contracts::Contracts,
     host::Host,
     meter::Meter,
-    report::{request_log::OnRequest, usage::Usage},
+    report::{kept_failures::KeptFailures, request_log::OnRequest, usage::Usage},
     rules::Rules,
     work::Workers,
 };
@@ -66,6 +66,9 @@ pub(crate) struct Node {
     pub(crate) workers: Workers,
     /// The replays of the last traced blocks.
     pub(crate) replays: Arc<KeptReplays>,
+    pub(crate) kept_failures: KeptFailures,
+    /// The origin at which this machine reaches the node's page, if it serves one.
+    pub(crate) page_origin: std::sync::OnceLock<String>,
     pub(crate) on_request: OnRequest,
     /// The metrics of `GET /metrics`.
     #[cfg(feature = "server")]
@@ -114,6 +117,8 @@ impl Node {
             contracts: Arc::default(),
             meter: None,
             replays: Arc::default(),
+            kept_failures: KeptFailures::default(),
+            page_origin: std::sync::OnceLock::new(),
             peers: None,
             is_isolated: tokio::sync::watch::Sender::default(),
             rules: Rules::default(),

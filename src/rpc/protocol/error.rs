@@ -36,6 +36,8 @@ pub(crate) const TRANSACTION_REJECTED: i32 = -32003;
 const LIMIT_EXCEEDED: i32 = -32005;
 /// EIP-1474's "resource unavailable". Clients do not retry it.
 const RESOURCE_UNAVAILABLE: i32 = -32002;
+/// EIP-1474's "resource not found".
+const RESOURCE_NOT_FOUND: i32 = -32001;
 pub(crate) const EXECUTION_REVERTED: i32 = 3;
 /// The EVM stopped a call of `eth_simulateV1`.
 const VM_ERROR: i32 = -32015;
@@ -311,6 +313,11 @@ impl RpcError {
     /// Returns the error for a missing permission.
     pub(crate) fn unauthorized(message: impl Into<String>) -> Self {
         Self::new(UNAUTHORIZED, message)
+    }
+
+    /// Creates the error for something that the node does not have, or no longer has.
+    pub(crate) fn not_found(message: String) -> Self {
+        Self::new(RESOURCE_NOT_FOUND, message)
     }
 
     /// Returns the error for a wallet request that names another chain.

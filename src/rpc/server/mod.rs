@@ -154,6 +154,17 @@ pub(super) async fn start(
         Listen::Bound(listener) => from_bound(listener)?,
     };
     let local_addr = listener.local_addr()?;
+    if config.page {
+        let host = if local_addr.ip().is_unspecified() {
+            format!("127.0.0.1:{}", local_addr.port())
+        } else {
+            local_addr.to_string()
+        };
+        urls.main
+            .node()
+            .page_origin
+            .get_or_init(|| format!("http://{host}"));
+    }
     let more = config.more_listeners.into_iter().map(from_bound);
     let listeners: Vec<TcpListener> = std::iter::once(Ok(listener))
         .chain(more)

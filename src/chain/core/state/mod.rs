@@ -26,7 +26,8 @@ pub(crate) use leaf::hashed_address;
 pub use leaf::limit_hash_cache;
 use leaf::{Account, Slot, hashed_slot};
 use praline_chain_hot::{account_info, leaf, trie};
-use revm::bytecode::Bytecode;
+#[doc(hidden)]
+pub use revm::bytecode::Bytecode;
 use trie::Trie;
 
 pub use account_info::AccountInfo;

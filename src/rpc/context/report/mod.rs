@@ -1,6 +1,7 @@
 //! Reports on calls for the node's operator: printed output, recent failures and metrics.
 
 pub(crate) mod failed_calls;
+pub(crate) mod kept_failures;
 #[cfg(feature = "server")]
 pub(crate) mod metrics;
 pub(crate) mod narration;

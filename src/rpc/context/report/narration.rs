@@ -7,7 +7,7 @@ use super::request_log::RequestLog;
 use crate::{
     context::{
         Context,
-        call::Call,
+        call::{CHAIN_PREFIX, Call},
         contracts::Lookup,
         execution::with_context,
         failures::reason_in,
@@ -259,7 +259,11 @@ fn describe(
                     Ok(names.failure(&trace))
                 });
                 let text = named.unwrap_or_else(|_| trace.to_string());
-                failure_text(&trace, text, report.reason.as_deref())
+                let link = debug_link(
+                    context,
+                    format_args!("tx/{}", block.transactions[index].hash()),
+                );
+                failure_text(&trace, text, report.reason.as_deref()) + &link
             });
         }
     }
@@ -297,9 +301,10 @@ pub(crate) async fn explanation(
     call: &Call,
     traced: Arc<TracedCall>,
     trace: &StackTrace,
+    link: String,
 ) -> Option<String> {
     if !call.printer().is_narrated() {
-        call.printer().print_stack_trace(trace);
+        call.printer().print_stack_trace(trace, &link);
         return None;
     }
     let (named, trace) = (call.clone(), trace.clone());
@@ -310,10 +315,29 @@ pub(crate) async fn explanation(
         let from = request.from.filter(|from| !from.is_zero());
         with_names(&named, None, |names| {
             let headline = names.headline(from, to, input, request.value.unwrap_or_default());
-            Ok(format!("{headline}\n    {}", names.failure(&trace)))
+            Ok(format!("{headline}\n    {}{link}", names.failure(&trace)))
         })
     });
     lines.await.ok()
+}
+
+/// Returns the line with a link to one of the chain's pages, or nothing if the node serves none.
+pub(crate) fn debug_link(context: &Context, page: std::fmt::Arguments<'_>) -> String {
+    let Some(origin) = context.node.page_origin.get() else {
+        return String::new();
+    };
+    let main = context
+        .node
+        .path
+        .as_deref()
+        .unwrap_or_default()
+        .trim_end_matches('/');
+    let [chain, branch] = [
+        (CHAIN_PREFIX, context.chain_name()),
+        ("/branch/", context.branch.as_deref()),
+    ]
+    .map(|(prefix, name)| name.map(|name| [prefix, name].concat()).unwrap_or_default());
+    format!("\n    Debug: {origin}{main}{chain}{branch}/#/{page}")
 }
 
 /// Joins anvil's reason and the text of a stack trace, so that the cause appears once.

@@ -120,9 +120,9 @@ impl ExecutionPrinter {
     }
 
     /// Prints a Solidity stack trace.
-    pub(crate) fn print_stack_trace(&self, trace: &StackTrace) {
+    pub(crate) fn print_stack_trace(&self, trace: &StackTrace, link: &str) {
         if let Some(Print(print)) = &self.stack_traces {
-            print(&format!("{trace}\n"));
+            print(&format!("{trace}{link}\n"));
         }
     }
 

@@ -6,15 +6,16 @@ use crate::{
     context::{
         call::{Call, RpcResult},
         execution::at,
+        report::kept_failures::FailureId,
     },
     methods::{
         forked::with_facts,
-        table::{Method, methods},
+        table::{FromParam, Method, Parameter, methods},
     },
     protocol::{
         error::RpcError,
         format::{Json, List, Object, decoded},
-        params::{Argument, Fields, Input},
+        params::{Argument, Fields, Input, Params},
         response::too_large,
     },
 };
@@ -23,9 +24,13 @@ use alloy::{
     primitives::{Address, B256, Bytes, LogData},
 };
 use praline_chain::{
-    evm::trace::console::{arguments_of_call, line_of_call},
+    evm::{
+        call::CallContext,
+        trace::console::{arguments_of_call, line_of_call},
+    },
     mocks::mock_of,
     state::StateRead,
+    view::View,
 };
 use praline_solidity::{Decoder, Project};
 use serde_json::Value;
@@ -81,8 +86,48 @@ impl Argument for Encoded {
     }
 }
 
-/// Returns a result for each item, with the proxies as they were after `block`.
-async fn decode(call: Call, items: Vec<Encoded>, block: Option<BlockId>) -> RpcResult {
+/// The state whose codes and proxies give the names: that after a block, or that of a kept failure.
+#[derive(Clone, Copy)]
+struct NamingState {
+    block: Option<BlockId>,
+    failure: Option<FailureId>,
+}
+
+impl FromParam for NamingState {
+    const PARAMETER: Parameter = <Option<BlockId> as FromParam>::PARAMETER;
+
+    fn from_param(params: &Params<'_>, index: usize) -> Result<Self, RpcError> {
+        let failure = params.optional(index).unwrap_or_default();
+        let block = if failure.is_some() {
+            None
+        } else {
+            params.optional(index)?
+        };
+        Ok(Self { block, failure })
+    }
+}
+
+impl NamingState {
+    fn run(
+        self,
+        call: &Call,
+        view: &View,
+        run: impl FnOnce(&CallContext<'_>) -> RpcResult,
+    ) -> RpcResult {
+        match self.failure {
+            Some(id) => call.node.kept_failures.get(id)?.context.restore(view, run),
+            None => at(
+                view,
+                self.block.unwrap_or_default(),
+                call.node.limits.call_gas.of(call.group()),
+                run,
+            ),
+        }
+    }
+}
+
+/// Returns a result for each item, with the proxies as they were in `state`.
+async fn decode(call: Call, items: Vec<Encoded>, state: NamingState) -> RpcResult {
     if items.len() > ITEMS_MAX {
         let problem = format!("{} items, and the limit is {ITEMS_MAX}", items.len());
         return Err(RpcError::invalid_argument(0, problem));
@@ -90,7 +135,7 @@ async fn decode(call: Call, items: Vec<Encoded>, block: Option<BlockId>) -> RpcR
     let has_names = call.may_read_names();
     let lookup = call.lookup();
     let has_sourcify = call.node.contracts.has_sourcify();
-    let call_gas = call.node.limits.call_gas.of(call.group());
+    let own = call.clone();
     let bytes_max = call.node.limits.response_bytes;
     call.run_on_view(move |view| {
         let project = if has_names {
@@ -98,7 +143,7 @@ async fn decode(call: Call, items: Vec<Encoded>, block: Option<BlockId>) -> RpcR
         } else {
             Project::default()
         };
-        at(view, block.unwrap_or_default(), call_gas, |evm| {
+        state.run(&own, view, |evm| {
             let mut decoder = Decoder::new(&project, evm);
             for item in items.iter().filter(|_| has_sourcify) {
                 let (Subject::Contract(address)
@@ -112,7 +157,8 @@ async fn decode(call: Call, items: Vec<Encoded>, block: Option<BlockId>) -> RpcR
                 decoder.announce(*address);
             }
             // A mock that a block has met may have been cleared before the next one.
-            let before = block
+            let before = state
+                .block
                 .filter(|block| !block.is_latest() && !block.is_pending())
                 .and_then(|block| view.state_before(&*view.block(block).ok()??).ok()?);
             let mut is_whole = true;
@@ -137,19 +183,19 @@ async fn decode(call: Call, items: Vec<Encoded>, block: Option<BlockId>) -> RpcR
     .await
 }
 
-/// Returns the artifact of the code that an address runs after `block`; `null` if it is unknown.
+/// Returns the artifact of the code that an address runs in `state`; `null` if it is unknown.
 async fn artifact_at(
     call: Call,
     address: Address,
     with_sources: Option<bool>,
-    block: Option<BlockId>,
+    state: NamingState,
 ) -> RpcResult {
     with_facts(&call, None, |call| async move {
         let lookup = call.lookup();
-        let call_gas = call.node.limits.call_gas.of(call.group());
+        let own = call.clone();
         let read = call.run_on_view(move |view| {
             let project = lookup.project(view);
-            at(view, block.unwrap_or_default(), call_gas, |evm| {
+            state.run(&own, view, |evm| {
                 let contract = Decoder::new(&project, evm).contract(address);
                 let write = |contract| decoded::artifact(contract, with_sources == Some(true));
                 Ok(contract.map_or_else(Json::null, write))

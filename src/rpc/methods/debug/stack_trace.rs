@@ -31,7 +31,7 @@ pub(super) const METHODS: &[Method] = methods![
 ];
 
 /// The hash of a transaction, or a call.
-enum HashOrCall {
+pub(super) enum HashOrCall {
     Hash(B256),
     Call(Box<CallRequest>),
 }
@@ -65,7 +65,9 @@ async fn stack_trace(call: Call, run: HashOrCall, block: Option<BlockId>) -> Rpc
             let id = block.unwrap_or_default();
             let explain = |call| async move {
                 let traced = complete_call(&call, traced.clone(), id).await?;
-                of_call(&call, Arc::new(traced), id).await
+                Ok(of_call(&call, Arc::new(traced), id)
+                    .await?
+                    .map(|(trace, _)| trace))
             };
             with_facts(&call, None, explain).await?
         }

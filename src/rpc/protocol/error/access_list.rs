@@ -1,9 +1,7 @@
 //! Defines the errors of block access lists, with the codes of execution-apis.
 
-use super::RpcError;
+use super::{RESOURCE_NOT_FOUND, RpcError};
 
-/// EIP-1474's "resource not found".
-const RESOURCE_NOT_FOUND: i32 = -32001;
 /// The code for history that a node does not keep (EIP-4444).
 pub(super) const PRUNED_HISTORY: i32 = 4444;
 

@@ -1,7 +1,9 @@
 //! Writes what the decoder found. Fields that are not known are left out.
 
 use super::{Json, List, Object, write_data, write_text};
-use praline_solidity::{Argument, Cause, Compiled, Creation, Decoded, Identity, Unit, Value};
+use praline_solidity::{
+    Argument, Cause, Compiled, Creation, Decoded, Identity, Unit, Value, call_tree::Param,
+};
 
 /// Appends what runs at an address.
 pub(crate) fn contract(out: &mut Vec<u8>, identity: &Identity, unit: &Unit) {
@@ -98,15 +100,27 @@ fn arguments(o: &mut Object<'_>, key: &str, arguments: &[Argument]) {
             Object::write(list.next(), |o| {
                 let param = &argument.param;
                 o.text("name", &param.name);
-                o.text("type", &param.ty);
-                if !param.components.is_empty() {
-                    // Parameters can always be serialized, and writing to a Vec cannot fail.
-                    let _ = serde_json::to_writer(o.key("components"), &param.components);
-                }
+                type_fields(o, param);
                 value(o.key("value"), &argument.value);
             });
         }
     });
+}
+
+/// Adds the type of a parameter as an ABI has it.
+pub(crate) fn type_fields(o: &mut Object<'_>, param: &Param) {
+    o.text("type", &param.ty);
+    if !param.components.is_empty() {
+        // Parameters can always be serialized, and writing to a Vec cannot fail.
+        let _ = serde_json::to_writer(o.key("components"), &param.components);
+    }
+    if let Some(declared) = param
+        .internal_type
+        .as_ref()
+        .filter(|declared| declared.is_enum())
+    {
+        o.text("internalType", &declared.to_string());
+    }
 }
 
 pub(crate) fn value(out: &mut Vec<u8>, decoded: &Value) {

@@ -4,6 +4,7 @@
 //! transactions takes tens of microseconds. Looking up blocks and transactions does not belong here.
 
 mod block;
+pub(crate) mod call_tree;
 pub(crate) mod decoded;
 mod entry;
 mod json;
@@ -12,6 +13,7 @@ mod log;
 mod receipt;
 pub(crate) mod solidity;
 mod transaction;
+pub(crate) mod tree_text;
 
 pub(crate) use block::{
     BlockBody, TransactionPage, block, block_fields, header, slim_block_fields, withdrawals,
