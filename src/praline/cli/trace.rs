@@ -1,4 +1,4 @@
-//! `praline trace`: prints the call tree of a mined transaction.
+//! `praline trace`: prints the call tree of a transaction or of a failed call.
 
 use super::{
     CliError,
@@ -8,16 +8,22 @@ use super::{
 };
 use crate::telemetry::Printer;
 use serde_json::{Value, json};
-use std::{collections::BTreeSet, fmt::Write as _};
+use std::{env, io};
 
 pub(super) fn run(flags: &TraceFlags, printer: &Printer) -> Result<(), CliError> {
     start::block_on(async {
-        let tree: Value = call(&flags.node.url, "debug_callTree", json!([flags.hash])).await?;
-        printer.text(text(&tree));
+        let ask = |method| call::<Value>(&flags.node.url, method, json!([flags.hash]));
+        let mut tree = ask("debug_callTree").await?;
+        let json = tree.to_string();
+        printer.text(
+            praline_rpc::tree_text(json.as_bytes(), width(), flags.libraries).unwrap_or(json),
+        );
         printer.json(&tree);
         if tree["rows"][0]["failed"] == true {
-            let failure: Value =
-                call(&flags.node.url, "debug_stackTrace", json!([flags.hash])).await?;
+            let failure = match tree["stackTrace"].take() {
+                Value::Null => ask("debug_stackTrace").await?,
+                failure => failure,
+            };
             printer.text(format!(
                 "\n{}",
                 failure["text"].as_str().unwrap_or_default()
@@ -27,62 +33,12 @@ pub(super) fn run(flags: &TraceFlags, printer: &Printer) -> Result<(), CliError>
     })
 }
 
-fn items(list: &Value) -> impl Iterator<Item = &Value> {
-    list.as_array().into_iter().flatten()
-}
-
-fn text(tree: &Value) -> String {
-    let (mut lines, mut doubts, mut ancestors) = (
-        vec![format!("{:>9}  CALL", "GAS")],
-        BTreeSet::new(),
-        Vec::<&Value>::new(),
-    );
-    for row in items(&tree["rows"]) {
-        ancestors.truncate(row["depth"].as_u64().unwrap_or_default() as usize);
-        let gas = row["gas"]
-            .as_u64()
-            .map(|gas| gas.to_string())
-            .unwrap_or_default();
-        let mut line = format!(
-            "{gas:>9}  {}{}",
-            "│ ".repeat(ancestors.len()),
-            row["text"].as_str().unwrap_or_default()
-        );
-        match row["kind"].as_str() {
-            Some("function" | "modifier") if row["failed"] == true => line += " → failed",
-            Some("write" | "event") if row["undone"] == true => line += " (undone)",
-            _ => {}
-        }
-        let source = ancestors
-            .last()
-            .and_then(|parent| parent["code"]["source"].as_u64());
-        let path = source.and_then(|source| tree["sources"][source as usize]["path"].as_str());
-        if let Some((path, number)) = path.zip(row["line"].as_u64()) {
-            // Writing to a string cannot fail.
-            let _ = write!(
-                line,
-                "  {}:{number}",
-                path.rsplit('/').next().unwrap_or(path)
-            );
-        }
-        doubts.extend(
-            items(&row["arguments"])
-                .chain(items(&row["results"]))
-                .filter_map(|slot| slot["unknown"].as_str()),
-        );
-        lines.push(line);
-        ancestors.push(row);
-    }
-    lines.extend(
-        doubts
-            .iter()
-            .map(|doubt| format!("A value is shown as ? if {doubt}.")),
-    );
-    if tree["truncated"] == true {
-        lines.push("The tree has reached its size limit, so some rows are missing.".to_owned());
-    }
-    if items(&tree["sources"]).next().is_none() && tree["rows"][0]["gas"] != 0 {
-        lines.push("To see internal functions, start the node in your compiled project, or run `praline publish` there.".to_owned());
-    }
-    lines.join("\n")
+/// Returns the columns of the terminal. In a pipe, each row stays on one line.
+fn width() -> usize {
+    let chosen = env::var("COLUMNS")
+        .ok()
+        .and_then(|columns| columns.parse().ok());
+    let measured =
+        || terminal_size::terminal_size_of(io::stdout()).map(|(width, _)| width.0.into());
+    chosen.or_else(measured).unwrap_or(usize::MAX)
 }

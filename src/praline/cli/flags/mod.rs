@@ -75,7 +75,7 @@ Examples:
   praline completions fish > ~/.config/fish/completions/praline.fish";
 
 /// The flags that `praline -h` shows.
-const COMMON: [&str; 20] = [
+const COMMON: [&str; 19] = [
     "nodes",
     "port",
     "help",
@@ -89,7 +89,6 @@ const COMMON: [&str; 20] = [
     "hardfork",
     "accounts",
     "mnemonic",
-    "auto-impersonate",
     "block-time",
     "no-mining",
     "host",
@@ -99,7 +98,7 @@ const COMMON: [&str; 20] = [
 ];
 
 /// The commands that `praline -h` shows.
-const COMMON_COMMANDS: [&str; 3] = ["node", "status", "chain"];
+const COMMON_COMMANDS: [&str; 4] = ["node", "status", "chain", "trace"];
 
 const COMMON_EXAMPLES: &str = "\
 Examples:
@@ -168,7 +167,7 @@ pub(super) enum Command {
     Coverage(CoverageFlags),
     /// Show the gas by function that a cluster with `--gas-report` has measured
     Gas(GasFlags),
-    /// Show the calls, internal functions, storage writes and events of a mined transaction
+    /// Show the call tree of a transaction or of a failed call
     Trace(TraceFlags),
     /// Create, list and revoke the tokens of a running cluster
     #[command(subcommand)]

@@ -132,15 +132,22 @@ fn percent(text: &str) -> Result<f64, String> {
 
 #[derive(Debug, Args)]
 pub(in crate::cli) struct TraceFlags {
-    /// Hash of the transaction
-    #[arg(value_parser = transaction_hash)]
-    pub(in crate::cli) hash: alloy::primitives::B256,
+    /// Hash of the transaction, or the id at the end of a failed call's link
+    #[arg(value_parser = hash_or_failure)]
+    pub(in crate::cli) hash: String,
+    /// Also show the calls inside your project's dependencies
+    #[arg(long)]
+    pub(in crate::cli) libraries: bool,
     #[command(flatten)]
     pub(in crate::cli) node: OneNode,
 }
 
-fn transaction_hash(text: &str) -> Result<alloy::primitives::B256, &'static str> {
-    text.parse().map_err(|_| "expected 0x and 64 hex digits")
+fn hash_or_failure(text: &str) -> Result<String, &'static str> {
+    match text.parse::<alloy::primitives::B256>() {
+        Ok(hash) => Ok(hash.to_string()),
+        Err(_) if text.len() == 16 && text.starts_with('f') => Ok(text.to_owned()),
+        Err(_) => Err("expected 0x and 64 hex digits, or the id of a failed call"),
+    }
 }
 
 #[derive(Debug, Args)]
