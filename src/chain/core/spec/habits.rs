@@ -33,6 +33,8 @@ pub struct Habits {
     pub has_geths_limits: bool,
     /// Whether a dump lists the slots that were cleared, so that merging it into another chain clears them too.
     pub dumps_cleared_slots: bool,
+    /// Whether filters and subscriptions get no removed logs for a revert to a snapshot.
+    pub reverts_silently: bool,
     /// How calls treat the base fee.
     pub call_base_fee: CallBaseFee,
 }
@@ -104,6 +106,7 @@ impl Habits {
         accepts_any_chain_id: false,
         has_geths_limits: false,
         dumps_cleared_slots: false,
+        reverts_silently: false,
         call_base_fee: CallBaseFee::Checked,
     };
 }

@@ -38,6 +38,7 @@ pub(super) static PERSONA: Persona = Persona {
         habits.increase_adds_to_step = true;
         habits.mines_singly = true;
         habits.senders_may_have_code = true;
+        habits.reverts_silently = true;
         habits.creates_without_data = true;
         habits.call_base_fee = CallBaseFee::Visible;
         habits

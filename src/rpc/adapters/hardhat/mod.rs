@@ -35,6 +35,7 @@ pub(super) static PERSONA: Persona = Persona {
         habits.logged.skips_mocked_system_calls = true;
         habits.keeps_named_time = true;
         habits.senders_may_have_code = true;
+        habits.reverts_silently = true;
         habits.pools_underpriced = true;
         habits.call_base_fee = CallBaseFee::Zero;
         habits
