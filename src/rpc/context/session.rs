@@ -176,6 +176,11 @@ impl Session {
 }
 
 impl Subscription {
+    #[cfg(feature = "server")]
+    pub(crate) fn is_about_heads(&self) -> bool {
+        self.topic == Topic::Heads
+    }
+
     fn is_about_cluster(&self) -> bool {
         matches!(self.topic, Topic::Cluster(_))
     }

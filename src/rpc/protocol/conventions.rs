@@ -44,8 +44,20 @@ pub(crate) struct Conventions {
     /// after any other code.
     #[cfg_attr(not(feature = "server"), allow(dead_code))]
     pub(crate) normal_close: Option<&'static str>,
+    #[cfg_attr(not(feature = "server"), allow(dead_code))]
+    pub(crate) event_order: EventOrder,
     /// Whether a failed estimate runs once more, to find the instruction at which it fails.
     pub(crate) locates_failures: bool,
+}
+
+/// Where a socket puts the events of a write, relative to its response.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum EventOrder {
+    /// Each message leaves as soon as it is ready.
+    Any,
+    BeforeResponse,
+    /// The events of the last block follow the response, and a block's header follows its logs.
+    LastBlockAfterResponse,
 }
 
 impl Conventions {
@@ -69,6 +81,7 @@ impl Conventions {
         gas_keys: &["gas", "gasLimit"],
         accepts_bare_hex: false,
         normal_close: None,
+        event_order: EventOrder::Any,
         locates_failures: false,
     };
 }

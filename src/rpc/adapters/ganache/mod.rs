@@ -4,7 +4,7 @@ pub(super) mod calls;
 pub(super) mod errors;
 
 use super::persona::{OWN, Persona};
-use crate::protocol::conventions::Conventions;
+use crate::protocol::conventions::{Conventions, EventOrder};
 use praline_chain::{
     command::{Rule, SendRule},
     evm::{call::Precision, trace::StructLogForm},
@@ -45,6 +45,7 @@ pub(super) static PERSONA: Persona = Persona {
     },
     conventions: Conventions {
         client: "Ganache/v7.9.2/EthereumJS TestRPC/v7.9.2/ethereum-js",
+        event_order: EventOrder::LastBlockAfterResponse,
         struct_logs: StructLogForm::Ganache,
         estimates: Precision::Exact,
         shows_total_difficulty: true,

@@ -4,7 +4,7 @@ mod calls;
 pub(super) mod errors;
 
 use super::{ganache::PERSONA as GANACHE_7, persona::Persona};
-use crate::protocol::conventions::Conventions;
+use crate::protocol::conventions::{Conventions, EventOrder};
 use praline_chain::{command::Rule, evm::trace::StructLogForm};
 
 pub(super) static PERSONA: Persona = Persona {
@@ -28,6 +28,7 @@ pub(super) static PERSONA: Persona = Persona {
     },
     conventions: Conventions {
         client: "EthereumJS TestRPC/v2.13.2/ethereum-js",
+        event_order: EventOrder::BeforeResponse,
         struct_logs: StructLogForm::Padded,
         has_depth_zero: true,
         sponsors_calls: true,

@@ -4,7 +4,7 @@ mod calls;
 pub(super) mod errors;
 
 use super::persona::{OWN, Persona};
-use crate::protocol::conventions::Conventions;
+use crate::protocol::conventions::{Conventions, EventOrder};
 use praline_chain::{
     command::{Rule, SendRule},
     evm::{call::Precision, trace::StructLogForm},
@@ -42,6 +42,7 @@ pub(super) static PERSONA: Persona = Persona {
     },
     conventions: Conventions {
         client: "HardhatNetwork/3.17.0",
+        event_order: EventOrder::BeforeResponse,
         struct_logs: StructLogForm::Padded,
         estimates: Precision::SpentFirst,
         caps_gas: true,

@@ -6,25 +6,21 @@
 use super::{
     calls::Calls,
     events::{Events, Unread},
+    notifier::{Notifier, send_all},
 };
 use crate::{
     context::{access::Client, caller::Caller, session::Session},
-    endpoint::{
-        Endpoint,
-        layer::{Closed, SocketFault},
-    },
+    endpoint::{Endpoint, layer::Closed},
     protocol::response::Reply,
     server::{http::token, shared::EVICTION_TIME},
 };
 use futures::FutureExt as _;
 use hyper::body::Bytes;
 use praline_net::limiter::IdleSlot;
-use praline_replica::api::ChainEvent;
 use praline_types::Reservation;
 use std::{pin::pin, sync::Arc, time::Duration};
 use tokio::{
     io::{self, AsyncRead},
-    sync::broadcast::error::RecvError,
     time::{interval, timeout},
 };
 
@@ -129,7 +125,7 @@ async fn exchange<T: Transport>(
     let queue = context.events.subscribe();
     let mut events = Events::new(queue, &session, &caller.quota.events, limits);
     let mut states = context.cluster.states();
-    let mut calls = Calls::default();
+    let (mut calls, mut notifier) = (Calls::default(), Notifier::new(endpoint, &session));
     let mut probes = interval(limits.ping);
     probes.reset();
     let mut ended = pin!(ended);
@@ -140,6 +136,7 @@ async fn exchange<T: Transport>(
     loop {
         let can_read = next.is_none() && calls.len() < limits.calls_per_connection;
         let is_first = calls.len() == 0;
+        notifier.set_has_calls(!is_first);
         // A connection without a running call may be evicted.
         if is_first && next.is_none() {
             slot.park_as(session.is_subscribed());
@@ -161,14 +158,15 @@ async fn exchange<T: Transport>(
                 Ok(())
             }
             response = calls.next(), if !is_first => match response {
-                Some(reply) => calls.during(events.while_sending(transport.send(reply))).await.map_err(End::from),
+                Some(reply) => calls.during(notifier.respond(&mut transport, &mut events, reply)).await,
                 None => Ok(()),
             },
             state = states.next(), if wants_cluster => {
                 let messages = session.cluster_messages(&state).into_iter();
                 calls.during(send_all(&mut transport, &mut events, messages)).await
             }
-            event = events.next() => calls.during(notify(&mut transport, endpoint, &session, &mut events, event)).await,
+            event = events.next() => calls.during(notifier.notify(&mut transport, &mut events, event)).await,
+            () = notifier.held_too_long() => calls.during(notifier.send_held(&mut transport, &mut events)).await,
             received = transport.receive(), if can_read => match received {
                 Ok(Some(_)) if !slot.activate() => Err(End::Crowded),
                 Ok(received) => {
@@ -202,49 +200,4 @@ fn needs_majority(endpoint: &Endpoint, caller: &Caller, session: &Session) -> bo
 /// Responds to a message, and holds its memory reservation until then.
 async fn respond(endpoint: &Endpoint, (text, _memory): Received, caller: &Caller) -> Option<Reply> {
     endpoint.handle(&text, caller).await
-}
-
-/// Sends the messages of all subscriptions for an event.
-async fn notify(
-    to: &mut impl Transport,
-    endpoint: &Endpoint,
-    session: &Session,
-    events: &mut Events,
-    event: Result<ChainEvent, RecvError>,
-) -> Result<(), End> {
-    match event {
-        Err(RecvError::Closed) => Err(End::Stopping),
-        _ if !session.is_subscribed() => Ok(()),
-        // A subscription must not have a gap. After a disconnect, the client can read the state again.
-        Ok(ChainEvent::Replaced) => Err(End::Skipped),
-        Ok(event) if session.has_gap(&event) => Err(End::Pruned),
-        Err(RecvError::Lagged(_)) => Err(End::Lagged),
-        Ok(event) => {
-            match endpoint.event(&event) {
-                Some(SocketFault::Close) => return Err(End::Closed(Closed::Injected)),
-                Some(SocketFault::Mute) => session.mute(),
-                None => {}
-            }
-            for subscription in session.subscriptions().iter() {
-                let messages = subscription.messages(&event, endpoint.context());
-                let recorded = messages.inspect(|message| endpoint.notified(message));
-                send_all(to, events, recorded).await?;
-                // Matching a block with many logs takes time, even without a result.
-                tokio::task::yield_now().await;
-            }
-            Ok(())
-        }
-    }
-}
-
-async fn send_all(
-    to: &mut impl Transport,
-    events: &mut Events,
-    messages: impl Iterator<Item = Vec<u8>>,
-) -> Result<(), End> {
-    for message in messages {
-        let reply = events.counted(message).or(Err(End::EventsUnread))?;
-        events.while_sending(to.send(reply)).await?;
-    }
-    Ok(())
 }

@@ -67,6 +67,11 @@ impl Events {
         }
     }
 
+    /// Returns the number of events that have arrived.
+    pub(super) fn ready(&self) -> usize {
+        self.held.len() + self.queue.len()
+    }
+
     /// Returns the next event.
     pub(super) async fn next(&mut self) -> Result<ChainEvent, RecvError> {
         match self.held.pop_front() {

@@ -5,4 +5,5 @@ mod connection;
 mod events;
 #[cfg(unix)]
 pub(super) mod ipc;
+mod notifier;
 pub(crate) mod websocket;
