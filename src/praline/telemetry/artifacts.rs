@@ -44,6 +44,8 @@ impl FoundArtifacts {
         let (dir, _) = self.counts.first().filter(|_| self.is_empty())?;
         let problem = if dir.is_dir() {
             "has no artifacts"
+        } else if self.is_project {
+            "does not exist yet"
         } else {
             "is no directory"
         };

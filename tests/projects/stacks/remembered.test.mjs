@@ -145,6 +145,6 @@ test('a directory that is absent or has no artifacts gets a warning', async (t) 
   for (const [flags, warning] of /** @type {[string[], RegExp][]} */ ([
     [['--artifacts', 'nope'], /`nope` is no directory; `--artifacts` takes/g],
     [['--artifacts', 'src'], /`src` has no artifacts/g],
-    [[], /`out` is no directory; contracts get their names once the project is compiled/g],
+    [[], /`out` does not exist yet; contracts get their names once the project is compiled/g],
   ])) await (await startNode(t, ['--nodes', '1', '--ephemeral', ...flags], { cwd })).program.until(warning);
 });
