@@ -55,7 +55,8 @@ impl<'a> Notifier<'a> {
         }
     }
 
-    /// Sends a response between its events. They cannot precede it if a subscription has just begun.
+    /// Sends a response between its events. They cannot precede it if a subscription has just
+    /// begun.
     pub(super) async fn respond(
         &mut self,
         to: &mut impl Transport,
@@ -109,7 +110,8 @@ impl<'a> Notifier<'a> {
         let event = match event {
             Err(RecvError::Closed) => return Err(End::Stopping),
             _ if !self.session.is_subscribed() => return Ok(()),
-            // A subscription must not have a gap. After a disconnect, the client can read the state again.
+            // A subscription must not have a gap. After a disconnect, the client can read the state
+            // again.
             Ok(ChainEvent::Replaced) => return Err(End::Skipped),
             Ok(event) if self.session.has_gap(&event) => return Err(End::Pruned),
             Err(RecvError::Lagged(_)) => return Err(End::Lagged),
