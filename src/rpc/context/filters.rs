@@ -20,7 +20,7 @@ use super::{
 };
 use crate::protocol::{
     block_size::SHORT_BYTES,
-    error::RpcError,
+    error::{Cause, RpcError},
     format::{Json, joined, log, write_data},
     limits::{FILTER_IDLE_SECONDS, Group, Limits},
     params::{FilterCriteria, FilterRange},
@@ -328,7 +328,7 @@ impl Drop for Filters {
 }
 
 pub(crate) fn not_found() -> RpcError {
-    RpcError::server("filter not found")
+    RpcError::server("filter not found").because(Cause::UnknownFilter)
 }
 
 /// The list of changes in a response.

@@ -109,6 +109,7 @@ pub(crate) enum Cause {
     UnknownHeader,
     /// A method that traces has not found its block.
     UnknownBlock,
+    UnknownFilter,
     BeyondHead {
         number: u64,
         head: u64,

@@ -6,7 +6,10 @@ use crate::{
         translations,
     },
     context::call::RpcResult,
-    protocol::{error::Failures, format::Json},
+    protocol::{
+        error::{Cause, Failures},
+        format::Json,
+    },
 };
 use alloy::primitives::Bytes;
 
@@ -15,6 +18,7 @@ pub(super) const TRANSLATIONS: ByMethod<Translation> = translations![
     "personal_sendTransaction" => send_with_passphrase;
     "eth_call" => call;
     "eth_getStorageAt" => storage_at;
+    "eth_getFilterChanges" | "eth_getFilterLogs" => poll_filter;
     "eth_sign" => sign;
     "eth_coinbase" => coinbase;
 ];
@@ -85,5 +89,13 @@ async fn coinbase(exchange: Exchange<'_>) -> RpcResult {
     match exchange.call.chain().await?.accounts().first() {
         Some(account) => Ok(Json::data(account)),
         None => exchange.pass().await,
+    }
+}
+
+/// An unknown filter has no changes, so a last poll after its removal is harmless.
+async fn poll_filter(exchange: Exchange<'_>) -> RpcResult {
+    match exchange.pass().await {
+        Err(error) if error.cause() == Some(&Cause::UnknownFilter) => Ok(Json::raw("[]")),
+        result => result,
     }
 }
