@@ -7,4 +7,5 @@ mod full_memory;
 mod limits;
 mod memory;
 mod secrets;
+mod small_container;
 mod tokens;
