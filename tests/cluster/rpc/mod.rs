@@ -6,6 +6,7 @@ mod cheats;
 mod execution_apis;
 mod frameworks;
 mod habits;
+mod imitated_evm;
 pub(crate) mod methods;
 mod personas;
 mod races;
