@@ -6,7 +6,7 @@
 use super::{
     ClusterConfig, MemberConfig,
     error::{ConfigError, Problem},
-    private_file::open_private,
+    open_private,
 };
 use alloy::primitives::hex;
 use ed25519_dalek::{SigningKey, VerifyingKey};

@@ -21,7 +21,6 @@ mod members;
 mod original;
 mod own;
 pub(crate) mod owners;
-mod private_file;
 mod process;
 mod resolve;
 mod settings;
@@ -41,9 +40,9 @@ pub use identity::{
     SecretSource, parse_public_key, parse_secret_key, public_key_of, read_key_file, write_key_file,
 };
 pub(crate) use own::Config;
+pub use praline_output::{append_private, create_private, open_private};
 pub use praline_replica::Reads;
 pub use praline_rpc::ServerConfig;
-pub use private_file::{append_private, create_private, open_private};
 pub use process::{ColorChoice, DisplayConfig, FilesConfig, ProcessConfig};
 pub use settings::Settings;
 

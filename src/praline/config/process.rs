@@ -3,21 +3,9 @@
 //!
 //! *Invariant.* These settings do not affect the chain spec, so the cluster's digest does not cover them.
 
+pub use praline_output::ColorChoice;
 use serde::Deserialize;
 use std::{num::NonZeroU64, path::PathBuf};
-
-/// The values of `--color`.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum ColorChoice {
-    /// On a terminal, unless `NO_COLOR` is set (<https://no-color.org>).
-    #[default]
-    Auto,
-    /// Always.
-    Always,
-    /// Never.
-    Never,
-}
 
 /// The settings of the output.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]

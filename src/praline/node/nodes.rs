@@ -322,8 +322,7 @@ impl Nodes {
         if printer.format() != Format::Quiet
             && let Some(narration) = member.narration()
         {
-            let narrating = telemetry::follow(narration, events);
-            self.observers.push(tokio::spawn(narrating).abort_handle());
+            self.observers.push(telemetry::follow(narration, events));
         }
         let (dumps, backend) = (self.dumps.clone(), member.backend().clone());
         let events = member.events();

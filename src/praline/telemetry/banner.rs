@@ -4,11 +4,7 @@
 //! alloy's node bindings parse every line that starts with `(` after `Private Keys` as a key, the number after `Chain
 //! ID:` as the chain id, and the first `Listening on` as the address. prool waits for the latter.
 
-use super::{
-    artifacts::FoundArtifacts,
-    printer::Printer,
-    style::{Mark, Style},
-};
+use super::artifacts::FoundArtifacts;
 use crate::config::ClusterConfig;
 use alloy::primitives::{Address, U256, utils::format_ether};
 use praline_chain::accounts::{DEFAULT_MNEMONIC, GANACHE_MNEMONIC};
@@ -17,6 +13,7 @@ use praline_chain::{
     l2::Family,
     spec::{ChainSpec, LocalOptions},
 };
+use praline_output::{Format, Mark, Printer, Style, Target};
 use praline_replica::chains::ChainSummary;
 use praline_rpc::Anonymous;
 use serde_json::json;
@@ -129,9 +126,9 @@ impl Banner<'_> {
         {
             if !local.habits.is_of_older_release {
                 printer.text(format!("RPC Listening on {}", node.rpc));
-            } else if printer.format() == super::Format::Quiet {
+            } else if printer.format() == Format::Quiet {
                 // ganache 6 prints this line in any case, so scripts wait for it.
-                printer.print(super::Target::Stdout, format!("Listening on {}", node.rpc));
+                printer.print(Target::Stdout, format!("Listening on {}", node.rpc));
             }
         }
     }

@@ -3,7 +3,7 @@
 //! The log goes to stdout through the [`Printer`]. Harnesses treat any output on stderr as a failed start. `RUST_LOG`
 //! selects the events, or `-v`. By default, warnings of this program and errors of its libraries are printed.
 
-use super::printer::{Format, Printer, Target};
+use super::{Format, Printer, Target};
 use std::io;
 use tracing_subscriber::{EnvFilter, fmt::MakeWriter};
 

@@ -1,6 +1,6 @@
 //! Shows the progress of long work as a bar, which stays on one line of a terminal.
 
-use super::{Format, Printer, Target, clean::LINE_AGAIN};
+use praline_output::{Format, LINE_AGAIN, Printer, Target};
 use std::{
     io::IsTerminal as _,
     time::{Duration, Instant},

@@ -1,6 +1,6 @@
 #![allow(clippy::unwrap_used)]
 
-use super::{printer::Format, *};
+use super::*;
 use crate::config::{ClusterConfig, ColorChoice};
 use alloy::{consensus::Header, primitives::B256};
 use praline_chain::block::BlockRecord;

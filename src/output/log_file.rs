@@ -2,7 +2,7 @@
 //!
 //! So a tool such as logrotate needs no signal. SIGHUP could not be that signal, because it stops the node.
 
-use crate::config::append_private;
+use crate::append_private;
 use std::{
     fs::{self, File, Metadata},
     io::{self, Write},

@@ -1,7 +1,20 @@
 //! Decides whether output is coloured.
 
-use crate::config::ColorChoice;
+use serde::Deserialize;
 use std::{env, ffi::OsStr, fmt::Display, io::IsTerminal as _};
+
+/// The values of `--color`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum ColorChoice {
+    /// On a terminal, unless `NO_COLOR` is set (<https://no-color.org>).
+    #[default]
+    Auto,
+    /// Always.
+    Always,
+    /// Never.
+    Never,
+}
 
 /// Whether text is coloured, and whether a program reads it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -14,7 +27,8 @@ pub struct Style {
 
 /// The weight of a text.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Mark {
+#[doc(hidden)]
+pub enum Mark {
     Strong,
     Faint,
     Address,
@@ -52,7 +66,8 @@ impl Style {
 
     /// Applies the rule: a flag takes precedence over `NO_COLOR` (set and not empty), which takes precedence over the
     /// terminal.
-    pub(super) fn choose(choice: ColorChoice, no_color: Option<&OsStr>, is_terminal: bool) -> Self {
+    #[doc(hidden)]
+    pub fn choose(choice: ColorChoice, no_color: Option<&OsStr>, is_terminal: bool) -> Self {
         let is_colored = match choice {
             ColorChoice::Always => true,
             ColorChoice::Never => false,
@@ -71,17 +86,20 @@ impl Style {
     }
 
     /// Returns whether the text goes to a pipe or a file instead of a terminal.
-    pub(super) fn is_piped(self) -> bool {
+    #[doc(hidden)]
+    pub fn is_piped(self) -> bool {
         self.is_piped
     }
 
     /// Returns whether lines may be arranged for a reader, because no tool parses them.
-    pub(crate) fn is_watched(self) -> bool {
+    #[doc(hidden)]
+    pub fn is_watched(self) -> bool {
         self.is_watched
     }
 
     /// Marks a text for a person who watches a coloured terminal.
-    pub(super) fn mark(self, mark: Mark, text: impl Display) -> String {
+    #[doc(hidden)]
+    pub fn mark(self, mark: Mark, text: impl Display) -> String {
         if self.is_colored && self.is_watched {
             format!("\u{1b}[{}m{text}\u{1b}[0m", mark.code())
         } else {

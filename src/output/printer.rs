@@ -122,7 +122,8 @@ impl Printer {
         Self::with_file(format, style, stdout, stderr, None)
     }
 
-    pub(super) fn with_file(
+    #[doc(hidden)]
+    pub fn with_file(
         format: Format,
         style: Style,
         stdout: impl Write + Send + 'static,

@@ -15,7 +15,10 @@ use praline_replica::api::ChainEvent;
 use praline_rpc::{Narration, TransactionReport};
 use serde_json::{Value, json};
 use std::{borrow::Cow, collections::BTreeMap, fmt::Write as _, sync::Arc};
-use tokio::sync::broadcast::{self, error::RecvError};
+use tokio::{
+    sync::broadcast::{self, error::RecvError},
+    task::AbortHandle,
+};
 
 /// Returns why a transaction failed, with anvil's text, by block and index.
 pub type FailureReasons =
@@ -52,24 +55,33 @@ pub async fn narrate(
 }
 
 /// Prints the events of a node's main chain with the names that it knows, until it stops.
-pub(crate) async fn follow(mut narration: Narration, mut events: broadcast::Receiver<ChainEvent>) {
-    loop {
-        match events.recv().await {
-            Ok(event) => narration.event(event).await,
-            // Missed events are not printed.
-            Err(RecvError::Lagged(_)) => {}
-            Err(RecvError::Closed) => return,
+#[doc(hidden)]
+#[inline(never)] // This compiles the task here instead of in the caller.
+pub fn follow(
+    mut narration: Narration,
+    mut events: broadcast::Receiver<ChainEvent>,
+) -> AbortHandle {
+    let narrating = async move {
+        loop {
+            match events.recv().await {
+                Ok(event) => narration.event(event).await,
+                // Missed events are not printed.
+                Err(RecvError::Lagged(_)) => {}
+                Err(RecvError::Closed) => return,
+            }
         }
-    }
+    };
+    tokio::spawn(narrating).abort_handle()
 }
 
 /// The node and the chain that a line is about.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Origin<'a> {
+#[doc(hidden)]
+pub struct Origin<'a> {
     /// `None` where there is only one node, so that the lines are anvil's.
-    pub(crate) node: Option<&'a str>,
+    pub node: Option<&'a str>,
     /// `None` for the main chain.
-    pub(crate) branch: Option<&'a str>,
+    pub branch: Option<&'a str>,
 }
 
 impl<'a> Origin<'a> {
@@ -145,8 +157,9 @@ impl Printer {
     }
 }
 
+#[doc(hidden)]
 impl Printer {
-    pub(crate) fn request_of(&self, origin: Origin<'_>, method: &str) {
+    pub fn request_of(&self, origin: Origin<'_>, method: &str) {
         match (self.format(), origin.node) {
             (Format::Text, Some(node)) => {
                 self.request_line(format!("{node} {}{method}", origin.mark()));
@@ -160,7 +173,7 @@ impl Printer {
         }
     }
 
-    pub(crate) fn failed_request_of(
+    pub fn failed_request_of(
         &self,
         origin: Origin<'_>,
         (method, params): (&str, &str),
@@ -210,7 +223,7 @@ impl Printer {
         }
     }
 
-    pub(crate) fn bodies_of(&self, origin: Origin<'_>, request: (&str, &str), response: &str) {
+    pub fn bodies_of(&self, origin: Origin<'_>, request: (&str, &str), response: &str) {
         let (method, params, response) = (request.0, shortened(request.1), shortened(response));
         match self.format() {
             Format::Text => {
@@ -225,7 +238,7 @@ impl Printer {
         }
     }
 
-    pub(crate) fn trace_of(&self, origin: Origin<'_>, text: &str) {
+    pub fn trace_of(&self, origin: Origin<'_>, text: &str) {
         match self.format() {
             Format::Text => self.text(origin.mark() + text),
             Format::Json => {
@@ -236,7 +249,7 @@ impl Printer {
         }
     }
 
-    pub(crate) fn console_of(&self, origin: Origin<'_>, line: &str) {
+    pub fn console_of(&self, origin: Origin<'_>, line: &str) {
         match self.format() {
             Format::Text => self.text(origin.mark() + &console_line(line)),
             Format::Json => {
@@ -247,12 +260,7 @@ impl Printer {
         }
     }
 
-    pub(crate) fn block_of(
-        &self,
-        origin: Origin<'_>,
-        block: &BlockRecord,
-        reports: &[TransactionReport],
-    ) {
+    pub fn block_of(&self, origin: Origin<'_>, block: &BlockRecord, reports: &[TransactionReport]) {
         let hashes = || block.transactions.iter().map(|mined| mined.hash());
         match self.format() {
             Format::Text => self.text(block_text(origin, block, reports, self.style())),
@@ -275,7 +283,7 @@ impl Printer {
         }
     }
 
-    pub(crate) fn removed_of(&self, origin: Origin<'_>, blocks: &[Arc<BlockRecord>]) {
+    pub fn removed_of(&self, origin: Origin<'_>, blocks: &[Arc<BlockRecord>]) {
         let (Some(last), Some(first)) = (blocks.first(), blocks.last()) else {
             return;
         };

@@ -1,0 +1,19 @@
+//! Formats and writes the lines of a running node. Users reach it through `praline::telemetry`.
+//!
+//! This code runs for each request and each block, so it has a crate of its own, which a release
+//! build optimizes although it does not optimize `praline`.
+
+mod clean;
+mod events;
+mod folding;
+mod log_file;
+mod printer;
+mod private_file;
+mod style;
+mod time;
+
+pub use clean::LINE_AGAIN;
+pub use events::{FailureReasons, Origin, follow, narrate};
+pub use printer::{Format, Printer, Target};
+pub use private_file::{append_private, create_private, open_private};
+pub use style::{ColorChoice, Mark, Style};
