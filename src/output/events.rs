@@ -263,7 +263,17 @@ impl Printer {
     pub fn block_of(&self, origin: Origin<'_>, block: &BlockRecord, reports: &[TransactionReport]) {
         let hashes = || block.transactions.iter().map(|mined| mined.hash());
         match self.format() {
-            Format::Text => self.text(block_text(origin, block, reports, self.style())),
+            Format::Text => {
+                let text = block_text(origin, block, reports, self.style());
+                if reports
+                    .iter()
+                    .all(|report| report.console.is_empty() && report.reason.is_none())
+                {
+                    self.routine(text);
+                } else {
+                    self.text(text);
+                }
+            }
             Format::Json => self.json(&origin.event(json!({
                 // A tool that follows the `block` events follows one chain.
                 "event": if origin.branch.is_some() { "branchBlock" } else { "block" },
@@ -289,7 +299,9 @@ impl Printer {
         };
         let (first, last, mark) = (first.header.number, last.header.number, origin.mark());
         match self.format() {
-            Format::Text => self.text(format!("\n    {mark}Blocks removed: {first} to {last}\n")),
+            Format::Text => {
+                self.routine(format!("\n    {mark}Blocks removed: {first} to {last}\n"));
+            }
             Format::Json => self.json(&origin.event(json!({
                 "event": if origin.branch.is_some() { "branchRemoved" } else { "removed" },
                 "first": first, "last": last,

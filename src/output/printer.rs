@@ -34,6 +34,9 @@ const QUEUE_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// The size of one write.
 const BATCH_BYTES_MAX: usize = 64 * 1024;
 
+/// The time for which routine lines gather after a write, so that each does not wake the thread.
+const GATHER_TIME: Duration = Duration::from_millis(20);
+
 /// Selects the form of the output.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Format {
@@ -77,6 +80,7 @@ pub struct Printer {
     style: Style,
     /// The two budgets bound it. A bounded channel would allocate all its slots at once.
     queue: Sender<Job>,
+    writer: Option<thread::Thread>,
     lines: ByteBudget,
     bytes: ByteBudget,
     dropped: Arc<AtomicU64>,
@@ -133,13 +137,14 @@ impl Printer {
         let (queue, jobs) = channel();
         let dropped = Arc::new(AtomicU64::new(0));
         // Without the thread there is no output, and the node still works.
-        let _ = thread::Builder::new()
+        let writer = thread::Builder::new()
             .name("printer".to_owned())
             .spawn(move || write_all(&jobs, style, stdout, stderr, file));
         Self {
             format,
             style,
             queue,
+            writer: writer.ok().map(|writer| writer.thread().clone()),
             lines: ByteBudget::new(QUEUE_LINES_MAX),
             bytes: ByteBudget::new(QUEUE_BYTES_MAX),
             dropped,
@@ -165,6 +170,18 @@ impl Printer {
     /// Prints text with a line break in every format.
     pub fn print(&self, target: Target, text: impl Into<String>) {
         self.send(text.into(), |text| Job::Line(target, text));
+        self.hurry();
+    }
+
+    /// Prints a text for which no reader waits, within [`GATHER_TIME`].
+    pub(super) fn routine(&self, text: String) {
+        self.send(text, |text| Job::Line(Target::Stdout, text));
+    }
+
+    fn hurry(&self) {
+        if let Some(writer) = &self.writer {
+            writer.unpark();
+        }
     }
 
     /// Prints the line of a request.
@@ -172,13 +189,14 @@ impl Printer {
         if self.style.is_watched() {
             self.send(line, Job::Request);
         } else {
-            self.text(line);
+            self.routine(line);
         }
     }
 
     /// Prints a failure, unless only requests have followed the last one with this `key`.
     pub(super) fn failure(&self, text: String, key: String) {
         self.send(text, |text| Job::Failure(text, key));
+        self.hurry();
     }
 
     fn send(&self, text: String, job: impl FnOnce(Text) -> Job) {
@@ -245,6 +263,7 @@ impl Printer {
         let (done, written) = channel();
         let has_room = self.lines.reserve(1).is_some();
         if has_room && self.queue.send(Job::Flush(done)).is_ok() {
+            self.hurry();
             // The output may have no reader.
             let _ = written.recv_timeout(limit);
         }
@@ -301,7 +320,11 @@ fn write_all(
                 next = jobs.try_recv().ok();
             }
         }
+        let has_more = batch.len() >= BATCH_BYTES_MAX;
         put(&mut stdout, &mut batch);
+        if !has_more {
+            thread::park_timeout(GATHER_TIME);
+        }
     }
 }
 
