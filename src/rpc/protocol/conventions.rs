@@ -18,6 +18,8 @@ pub(crate) struct Conventions {
     pub(crate) shows_total_difficulty: bool,
     /// Whether an estimate without a price accepts a value above the sender's balance.
     pub(crate) estimates_unfunded: bool,
+    /// Whether an estimate may exceed the block's gas limit, up to that of a call.
+    pub(crate) estimates_beyond_block: bool,
     /// Whether a call is from the first account by default, and its sender is given the ether that
     /// it lacks.
     pub(crate) sponsors_calls: bool,
@@ -71,6 +73,7 @@ impl Conventions {
         caps_gas: false,
         shows_total_difficulty: false,
         estimates_unfunded: false,
+        estimates_beyond_block: false,
         sponsors_calls: false,
         filters_look_back: false,
         extends_receipts: false,

@@ -173,3 +173,18 @@ async fn too_low_a_gas_limit_names_its_key() {
         "{output}"
     );
 }
+
+#[tokio::test]
+async fn like_ganache_an_estimate_may_exceed_the_blocks_gas() {
+    for (like, is_estimated) in [("--like=ganache", true), ("--like=anvil", false)] {
+        let dir = tempfile::tempdir().unwrap();
+        let mut node = Running::start(dir.path(), 1, &[like]).await;
+        node.ask("anvil_setCode", json!([CONTRACT, NEEDS_GAS]))
+            .await;
+        let call = json!([{"to": CONTRACT, "data": word(40_000_000)}]);
+        assert_eq!(
+            node.nodes[0].call("eth_estimateGas", call).await.is_ok(),
+            is_estimated
+        );
+    }
+}

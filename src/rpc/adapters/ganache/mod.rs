@@ -50,6 +50,7 @@ pub(super) static PERSONA: Persona = Persona {
         estimates: Precision::Exact,
         shows_total_difficulty: true,
         estimates_unfunded: true,
+        estimates_beyond_block: true,
         shortens_log_ranges: true,
         grants_call_gas: true,
         normal_close: Some("Server closed by client"),

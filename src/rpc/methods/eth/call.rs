@@ -154,13 +154,8 @@ async fn estimate_gas(
         (request.max_fee_per_gas, request.max_priority_fee_per_gas) = (None, None);
     }
     let id = id.unwrap_or(BlockId::pending());
-    if request.gas.is_none() && id.is_latest() {
-        // The transaction will be in the next block, which may have more gas than the latest one.
-        let chain = call.chain().await?;
-        let next_gas = chain.spec().gas_in_block(chain.settings().block_gas_limit);
-        let is_raised =
-            block.is_none() && next_gas > chain.spec().gas_in_block(chain.head().header.gas_limit);
-        request.gas = is_raised.then_some(next_gas);
+    if request.gas.is_none() && block.is_none() {
+        request.gas = call_defaults::raised_estimate_gas(&call, id).await?;
     }
     let block = match block {
         None if id.is_pending() => call.backend.local().lowered_fee_for(&request),

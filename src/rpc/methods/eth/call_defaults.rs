@@ -27,6 +27,27 @@ pub(super) async fn check_call(call: &Call, request: &TransactionRequest) -> Res
     }
 }
 
+/// Returns the gas up to which an estimate may go, if that can be more than its block's limit.
+pub(super) async fn raised_estimate_gas(call: &Call, id: BlockId) -> Result<Option<u64>, RpcError> {
+    let goes_beyond = call.node.conventions.estimates_beyond_block;
+    if !id.is_latest() && !goes_beyond {
+        return Ok(None);
+    }
+    // The transaction will be in the next block, which may have more gas than the latest one.
+    let chain = call.chain().await?;
+    let [latest, next] = [
+        chain.head().header.gas_limit,
+        chain.settings().block_gas_limit,
+    ]
+    .map(|limit| chain.spec().gas_in_block(limit));
+    let gas = if goes_beyond {
+        next.max(call.node.limits.call_gas.least)
+    } else {
+        next
+    };
+    Ok((gas > latest).then_some(gas))
+}
+
 /// Gives a request without `from` the node's default sender, if it has one.
 pub(super) fn default_sender(call: &Call, request: &mut TransactionRequest) {
     if request.from.is_none() && call.node.conventions.sponsors_calls {
