@@ -129,6 +129,8 @@ struct Shared<RT: AsyncRuntime> {
     /// `None` once closed. The writer holds this lock during I/O; readers never do.
     writer: Mutex<Option<Writer>>,
     helper: Helper,
+    /// Whether the log is never synced, so that a write gains nothing from waiting for others.
+    is_volatile: bool,
     /// The directory's lock file, released when the log is closed.
     lock: Mutex<Option<File>>,
 }
@@ -169,6 +171,7 @@ impl<RT: AsyncRuntime> DiskLog<RT> {
         let shared = (Arc::clone(&state), Arc::clone(&index));
         let writer = Writer::new(Arc::clone(&dir), sizes, replayed.end, shared);
         Ok(Self(Arc::new(Shared {
+            is_volatile: is_volatile(dir.path()),
             dir,
             state,
             index,
@@ -198,7 +201,7 @@ impl<RT: AsyncRuntime> DiskLog<RT> {
     /// Moves all later writes to a dedicated thread, so that no sync blocks a task of the runtime. A log that is
     /// never synced needs none.
     pub fn write_on_own_thread(&self) {
-        self.0.queue.lock().uses_helper = !is_volatile(self.0.dir.path());
+        self.0.queue.lock().uses_helper = !self.0.is_volatile;
     }
 
     /// Returns the first write error. Nothing is written after it.
@@ -216,9 +219,9 @@ impl<RT: AsyncRuntime> DiskLog<RT> {
             // The commit index is written with the next frame.
             let can_wait = matches!(op, Op::Committed(_));
             queue.ops.push_back(op);
-            if queue.uses_helper
-                && queue.ops.len() < QUEUE_LIMIT
-                && (can_wait || self.0.helper.wake(&self.0, Shared::write_queue))
+            if queue.ops.len() < QUEUE_LIMIT
+                && (can_wait
+                    || (queue.uses_helper && self.0.helper.wake(&self.0, Shared::write_queue)))
             {
                 return Ok(());
             }
@@ -227,6 +230,8 @@ impl<RT: AsyncRuntime> DiskLog<RT> {
         };
         if full {
             block_in_place(|| self.0.write_queue());
+        } else if !has_writer && self.0.is_volatile {
+            self.0.spawn_writer();
         } else if !has_writer {
             // Defer the write to a task, so that openraft can notify followers and queue more writes for the same
             // fsync. A task starts faster than a thread, because the runtime is already running.
