@@ -218,7 +218,11 @@ impl Shared {
 
     /// Applies entries and responds to their proposers.
     async fn apply_all<RT: AsyncRuntime>(&self, batch: Vec<Work<RT>>) -> io::Result<()> {
-        for work in batch {
+        for (index, work) in batch.into_iter().enumerate() {
+            if index > 0 {
+                // Let the proposer of the previous entry run before this one is applied.
+                yield_now().await;
+            }
             let (at, payload) = (work.at, work.payload.as_ref());
             self.apply(at, Arc::clone(&work.record), payload)?;
             if failpoint::is_enabled(Failpoint::AppliedTwice) && at.index % 7 == 3 {
@@ -227,8 +231,6 @@ impl Shared {
             if let Some(responder) = work.responder {
                 responder.send(());
             }
-            // Let the proposer of this entry run before the next entry is applied.
-            yield_now().await;
         }
         Ok(())
     }

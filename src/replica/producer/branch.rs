@@ -68,8 +68,8 @@ impl Producer {
     }
 
     fn is_due(&self) -> bool {
-        let now_ms = self.environment.monotonic_ms();
-        self.next_interval_ms.is_some_and(|due_ms| due_ms <= now_ms)
+        self.next_interval_ms
+            .is_some_and(|due_ms| due_ms <= self.environment.monotonic_ms())
     }
 
     /// Waits for one of the node's permits, if a branch is about to execute much.

@@ -348,12 +348,11 @@ impl Producer {
         if interval_ms == 0 {
             self.next_interval_ms = None;
             let waits_for_tip = self.tip.is_none() && self.log.view().leads();
-            let pause = if waits_for_tip {
-                super::TIP_PAUSE
+            return if waits_for_tip {
+                self.environment.sleep(super::TIP_PAUSE)
             } else {
-                super::IDLE
+                Box::pin(std::future::pending())
             };
-            return self.environment.sleep(pause);
         }
         let now = self.environment.monotonic_ms();
         // The interval is the client's choice, so the sum may overflow.

@@ -76,8 +76,6 @@ const QUORUM_TIMEOUT: Duration = Duration::from_secs(1);
 /// The size of the transactions in a full entry. With the largest block on top, the entry is still below
 /// [`MAX_ENTRY_BYTES`].
 const BATCH_BYTES: usize = 1 << 20;
-/// The longest sleep of an idle producer between checks of interval mining.
-const IDLE: Duration = Duration::from_hours(1);
 /// The pause before a new leader reads its chain again, if that took too long.
 const TIP_PAUSE: Duration = Duration::from_millis(100);
 
@@ -208,7 +206,9 @@ impl Producer {
                     () = changed.fuse() => {}
                 }
             }
-            let lead = self.lead();
+            let may_mine =
+                !batch.is_empty() || !self.postponed.is_empty() || self.next_interval_ms.is_some();
+            let lead = may_mine.then(|| self.lead()).flatten();
             if was_busy && !batch.is_empty() {
                 // Several clients write. A block costs more than a transfer, so their writes should share one.
                 self.environment.yield_to_requests().await;

@@ -74,7 +74,14 @@ impl Producer {
     /// Warns if the blocks since `before` have taken the chain far ahead of the clock, once in a process.
     pub(super) fn warn_of_lead(&self, before: Option<Lead>) {
         static WARNED: Once = Once::new();
-        let Some((before, after)) = before.zip(self.lead()) else {
+        let has_mined = |before: &Lead| {
+            self.tip_chain()
+                .is_some_and(|chain| chain.head().header.number > before.number)
+        };
+        let Some((before, after)) = before
+            .filter(has_mined)
+            .and_then(|before| Some((before, self.lead()?)))
+        else {
             return;
         };
         // A block gains a second at most. More comes from a clock that was set back, or from imported blocks.

@@ -186,7 +186,7 @@ pub(crate) async fn serve_where(
     });
     let context = urls.main.context();
     keeper::start(&context.node.contracts, &context.node.host);
-    if context.printer.is_active() {
+    if context.printer.prints_separately() {
         let events = context.events.subscribe();
         tokio::spawn(printing::follow(Arc::downgrade(context), events));
     }

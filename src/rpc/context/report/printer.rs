@@ -94,9 +94,10 @@ impl ExecutionPrinter {
         CAN_PRINT && (self.narrator.as_ref()).is_some_and(|narrator| narrator.wants_details())
     }
 
-    /// Returns whether anything is printed.
-    pub(crate) fn is_active(&self) -> bool {
-        self.console.is_some() || self.traces.is_some() || self.stack_traces.is_some()
+    /// Returns whether mined transactions have output beside the narrator's reports.
+    pub(crate) fn prints_separately(&self) -> bool {
+        self.traces.is_some()
+            || (!self.is_narrated() && (self.console.is_some() || self.stack_traces.is_some()))
     }
 
     /// Returns whether `console.log` is printed.
