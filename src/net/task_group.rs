@@ -3,7 +3,8 @@
 //! A write passes through five tasks that wake each other. tokio wakes another thread for most of these steps, which
 //! costs as much as the write itself. The futures of a group wake each other without leaving their thread.
 //!
-//! *Limit.* A future that blocks delays its whole group. So a member that must send heartbeats does not use one.
+//! *Limit.* A future that blocks delays its whole group. So a member that must send heartbeats
+//! keeps its chain's work out of the group.
 
 use futures::{FutureExt as _, StreamExt as _, future::BoxFuture, stream::FuturesUnordered};
 use parking_lot::Mutex;

@@ -84,7 +84,15 @@ pub async fn start_member(
     process: Process<'_>,
 ) -> Result<Member, NodeError> {
     let config = &Config::from(ClusterConfig::clone(config));
-    let member = Box::pin(assemble(config, member, place, listeners, process)).await?;
+    let member = Box::pin(assemble(
+        config,
+        member,
+        place,
+        listeners,
+        process,
+        TaskGroup::default(),
+    ))
+    .await?;
     member.replica.set_after_reset(after_reset(config));
     member.replica.set_keep_history(config.local.history.kept());
     Ok(member)
@@ -97,6 +105,7 @@ pub(super) async fn assemble(
     (data, cluster): (DataLocation, Option<ClusterId>),
     listeners: Listeners,
     process: Process<'_>,
+    engine_tasks: TaskGroup,
 ) -> Result<Member, NodeError> {
     let me = find(config, member)?;
     let name = me.member.name.clone();
@@ -132,7 +141,7 @@ pub(super) async fn assemble(
         workers: workers(process.engine),
     };
     let starting = praline_native::start_consensus(opened, setup);
-    let started = within(process.engine, group, starting).await;
+    let started = within(process.engine, &group.unwrap_or(engine_tasks), starting).await;
     let started = started.map_err(|error| failed(error.into()))?;
     let members = replica_config(config, member);
     let on_change = Box::new(connection_updates(faults.clone(), net.clone()));

@@ -4,7 +4,6 @@
 //! and the archive may occupy a thread for longer, so they run elsewhere, as do the log's writes. The rest is short
 //! steps that wake each other, and a second thread would cost more in wakeups than it saves.
 
-use futures::future::Either;
 use praline_net::TaskGroup;
 use std::{future::poll_fn, io};
 use tokio::runtime::{Builder, Handle, Runtime, RuntimeFlavor};
@@ -33,14 +32,14 @@ pub(crate) fn common_runtime(threads: usize) -> io::Result<Runtime> {
 
 /// The thread, which ends on drop.
 #[derive(Debug)]
-pub(super) struct EngineThread(Option<Runtime>);
+pub(super) struct EngineThread(Option<Runtime>, TaskGroup);
 
 impl EngineThread {
     /// Starts the thread for all members of this process. Without `peers` there are no elections, so the consensus
     /// shares the caller's threads, which is faster.
     pub(super) fn start(peers: bool) -> io::Result<Self> {
         if !peers {
-            return Ok(Self(None));
+            return Ok(Self(None, TaskGroup::default()));
         }
         let runtime = Builder::new_multi_thread()
             .worker_threads(1)
@@ -49,7 +48,13 @@ impl EngineThread {
             .enable_all()
             .thread_name("consensus")
             .build()?;
-        Ok(Self(Some(runtime)))
+        Ok(Self(Some(runtime), TaskGroup::default()))
+    }
+
+    /// Returns the group in which Raft runs for all members. A message then goes from one member to
+    /// another and back within one poll, without a look at the sockets and timers in between.
+    pub(super) fn tasks(&self) -> TaskGroup {
+        self.1.clone()
     }
 
     /// Returns the runtime of the consensus; `None`: the common one.
@@ -69,7 +74,7 @@ impl Drop for EngineThread {
 /// Awaits `future`. Its tasks, timers and sockets belong to `runtime`, and its tasks to `group`.
 pub(super) fn within<F: Future>(
     runtime: Option<&Handle>,
-    group: Option<TaskGroup>,
+    group: &TaskGroup,
     future: F,
 ) -> impl Future<Output = F::Output> + use<F> {
     let (runtime, mut future) = (runtime.cloned(), Box::pin(future));
@@ -77,10 +82,7 @@ pub(super) fn within<F: Future>(
         let _entered = runtime.as_ref().map(Handle::enter);
         future.as_mut().poll(context)
     });
-    match group {
-        Some(group) => Either::Left(group.scope(entered)),
-        None => Either::Right(entered),
-    }
+    group.scope(entered)
 }
 
 /// Runs long work on this thread, while another thread takes over the waiting tasks.

@@ -92,6 +92,7 @@ impl Shared {
             place,
             slot.listeners,
             process,
+            self.engine.tasks(),
         ))
         .await?;
         member.replica.join(&self.siblings);
