@@ -7,13 +7,18 @@ use crate::{
     transfers::receipt,
     writes::send_to,
 };
+use alloy::primitives::{B256, keccak256};
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
 const CONNECTIONS: usize = 16;
-/// A contract that returns the value of its slot 0: `PUSH0 SLOAD PUSH0 MSTORE PUSH1 32 PUSH0 RETURN`.
-const READER_CODE: &str = "0x5f545f5260205ff3";
-const READER: &str = "0x00000000000000000000000000000000000000ca";
+/// The artifact of a real token, Uniswap v2's pair, which `scripts/bench.sh` installs.
+const TOKEN_ARTIFACT: &str = concat!(
+    env!("CARGO_MANIFEST_DIR"),
+    "/../../tests/go/node_modules/@uniswap/v2-core/build/UniswapV2Pair.json"
+);
+const TOKEN: &str = "0x00000000000000000000000000000000000000ca";
+const HOLDER: B256 = B256::with_last_byte(0xb0);
 /// A contract that makes a log with the topic 1 and nine with the topic 2: `PUSH0 DUP1 …`.
 const LOGGER: &str = "0x00000000000000000000000000000000000010e5";
 /// Blocks in which logs are searched; one in a hundred has some.
@@ -32,6 +37,10 @@ fn logger_code() -> String {
     format!("0x{}", logs.collect::<String>())
 }
 
+fn balance_of() -> Value {
+    json!([{"to": TOKEN, "data": format!("0x70a08231{HOLDER:x}")}, "latest"])
+}
+
 /// Measures the reads that clients make most.
 pub(crate) async fn all(server: &Server, effort: Effort, report: &mut Report) {
     let hash = prepare(server).await;
@@ -43,8 +52,8 @@ pub(crate) async fn all(server: &Server, effort: Effort, report: &mut Report) {
     let logs =
         json!([{"address": LOGGER, "topics": [topic], "fromBlock": "0x1", "toBlock": "latest"}]);
     let reads = [
-        ("eth_call", json!([{"to": READER}, "latest"]), effort.reads),
-        ("eth_getBalance", json!([READER, "latest"]), effort.reads),
+        ("eth_call", balance_of(), effort.reads),
+        ("eth_getBalance", json!([TOKEN, "latest"]), effort.reads),
         ("eth_getTransactionReceipt", json!([hash]), effort.reads),
         ("eth_getLogs", logs, searches),
     ];
@@ -76,10 +85,30 @@ fn share(server: &Server, count: usize) -> usize {
 async fn prepare(server: &Server) -> Value {
     let mut connection = server.connect(0).await;
     let set_code = server.kind.setter("Code");
-    for (address, code) in [(READER, READER_CODE), (LOGGER, &logger_code())] {
+    let artifact: Value = serde_json::from_slice(&std::fs::read(TOKEN_ARTIFACT).unwrap()).unwrap();
+    let token_code = artifact["evm"]["deployedBytecode"]["object"]
+        .as_str()
+        .unwrap();
+    for (address, code) in [(TOKEN, format!("0x{token_code}")), (LOGGER, logger_code())] {
         let set = connection.call(&set_code, json!([address, code]));
         set.await.unwrap();
     }
+    // The token's balances are the mapping at slot 1.
+    let (slot, balance) = (
+        keccak256([HOLDER, B256::with_last_byte(1)].concat()),
+        B256::with_last_byte(7),
+    );
+    connection
+        .call(
+            &server.kind.setter("StorageAt"),
+            json!([TOKEN, slot, balance]),
+        )
+        .await
+        .unwrap();
+    assert_eq!(
+        connection.call("eth_call", balance_of()).await.unwrap(),
+        json!(balance)
+    );
     let mut hash = Value::Null;
     for _ in 0..BLOCKS_WITH_LOGS {
         hash = send_to(server, LOGGER, 100_000).await;
