@@ -10,8 +10,8 @@
 #   scripts/bench.sh --costs [SCENE…]                     the default command, idle nodes, many artifacts and chains; fails above its floors
 #   scripts/bench.sh --everyday [--quick] [--rounds N] [WORKLOAD…]
 #                                                         the CPU of cheats, traces, loads, snapshots and reads, beside anvil
-#   scripts/bench.sh --instructions [--quick] [WORKLOAD…] their instructions by valgrind, beside the last release or the program in
-#                                                         PRALINE_BASELINE; fails at 10 % more
+#   scripts/bench.sh --instructions [--quick] [WORKLOAD…] their instructions, polls and allocations by valgrind, beside the last release
+#                                                         or the program in PRALINE_BASELINE; fails at 10 % more
 #   scripts/bench.sh --growth [--quick] [SCENE…]          the cost of requests at ten times the size; fails above its floors
 #   scripts/bench.sh --month [--days N] [--blocks N] [--no-anvil] [--short]
 #                                                         a team's chain for 30 days of 86,400 blocks; fails above its floors
@@ -26,7 +26,7 @@ cd "$(dirname "$0")/.."
 # Builds the program as `cargo install` does, unless PRALINE names one.
 program() {
     if [[ -z "${PRALINE:-}" ]]; then
-        cargo build --locked --release --package praline
+        cargo build --locked --release --package praline "$@"
         export PRALINE="${CARGO_TARGET_DIR:-$PWD/target}/release/praline"
     fi
 }
@@ -42,7 +42,7 @@ if [[ "${1:-}" == --instructions ]]; then
     command -v valgrind >/dev/null || { echo "--instructions needs valgrind" >&2 && exit 2; }
     baseline=${PRALINE_BASELINE:-$(PRALINE_PROFILE=release scripts/old.sh --last)}
     [[ -n $baseline ]] || exit 1
-    program
+    program --config "profile.release.package.praline.strip='none'"
     exec node benches/everyday/instructions.mjs "$baseline" "$@"
 fi
 if [[ "${1:-}" == --growth ]]; then
@@ -63,7 +63,7 @@ if [[ "${1:-}" == --month ]]; then
     program
     exec node benches/month/main.mjs "$@"
 fi
-for project in tests/clients tests/projects/hardhat2 tests/projects/like; do
+for project in tests/clients tests/go tests/projects/hardhat2 tests/projects/like; do
   scripts/npm_install.sh "$project" >&2
 done
 if [[ "${1:-}" == --fork-contracts ]]; then

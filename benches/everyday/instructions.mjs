@@ -1,23 +1,35 @@
-// Counts the instructions of everyday operations with valgrind, and fails if one takes 10 % more than in an earlier program.
+// Counts the instructions, task polls, allocations and clock reads of everyday operations with
+// valgrind, and fails if one takes 10 % more than in an earlier program.
 //
 //   PRALINE=PROGRAM node benches/everyday/instructions.mjs [--quick] EARLIER [WORKLOAD…]
 //
-// Both programs must have the same profile, and run as one node in memory. `--quick` takes a tenth of each size. Timers and the
-// order of threads add a little to a count, so a miss is counted once more, and the lower count stands.
-// PRALINE_COUNTS: see scripts/test.sh.
+// Both programs must have the same profile and their symbols. They run as one node in memory, and
+// for small writes also as the default command. `--quick` takes a tenth of each size. Timers and
+// the order of threads add a little to a count, so a miss is counted once more, and the lower count
+// stands. PRALINE_COUNTS: see scripts/test.sh.
 
 import { execFile } from 'node:child_process';
 import { appendFileSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs, promisify } from 'node:util';
 import { praline } from '../../tests/clients/lib/serve.mjs';
+import { KINDS, countsIn } from './callgrind.mjs';
 import { withServer } from './server.mjs';
 import { rest } from './usage.mjs';
 import { choose, titleOf, workloads } from './workloads.mjs';
 
 const FAILING_RATIO = 1.1;
-const VALGRIND = ['valgrind', '--tool=callgrind', '--instr-atstart=no', '--callgrind-out-file=counts'];
-const FLAGS = ['--nodes', '1', '--ephemeral', '--write-timeout', '60000'];
+const VALGRIND = ['valgrind', '--tool=callgrind', '--instr-atstart=no', '--compress-strings=no', '--callgrind-out-file=counts'];
+/** Timers add a number of calls that depends on how long valgrind takes. */
+const TIMER_CALLS = 1000;
+const ONE_NODE = ['--nodes', '1', '--ephemeral', '--quiet'];
+const DEFAULT = ['--config', join(import.meta.dirname, 'slow-timers.toml')];
+/** @type {[label: string, flags: string[], only?: string[]][]} */
+const SETUPS = [
+  ['one node', ONE_NODE],
+  ['default, quiet', [...DEFAULT, '--quiet'], ['single-cheats', 'transfers']],
+  ['default', DEFAULT, ['transfers', 'snapshots']],
+];
 
 const { values, positionals } = parseArgs({ options: { quick: { type: 'boolean' } }, allowPositionals: true });
 const [earlier, ...names] = positionals;
@@ -27,9 +39,9 @@ if (!earlier) {
 }
 const chosen = choose(names, Object.keys(workloads).filter((name) => workloads[name].counted));
 
-/** @type {(program: string, workload: import('./workloads.mjs').Workload, size: number) => Promise<number>} */
-const count = (program, workload, size) =>
-  withServer([...VALGRIND, resolve(program), ...FLAGS], async ({ url, pid, folder }) => {
+/** @type {(command: string[], workload: import('./workloads.mjs').Workload, size: number) => Promise<number[]>} */
+const count = ([program, ...flags], workload, size) =>
+  withServer([...VALGRIND, resolve(program), ...flags, '--write-timeout', '60000'], async ({ url, pid, folder }) => {
     const options = { env: { ...process.env, TMPDIR: folder }, timeout: 120_000 };
     const control = (/** @type {string[]} */ ...words) => promisify(execFile)('vgdb', [`--pid=${pid}`, ...words], options);
     const work = await workload.prepare(url, size);
@@ -38,22 +50,24 @@ const count = (program, workload, size) =>
     await work();
     await rest(pid);
     await control('dump');
-    const total = Number(/^totals: (\d+)/m.exec(readFileSync(join(folder, 'counts.1'), 'utf8'))?.[1]);
-    if (!total) throw new Error(`valgrind has counted nothing for ${program}`);
-    return total;
+    return countsIn(readFileSync(join(folder, 'counts.1'), 'utf8'));
   });
 
-console.log('| instructions, millions | earlier | now | ratio |\n| --- | --: | --: | --: |');
-let failed = 0;
-for (const workload of chosen) {
-  const size = Number(workload.counted) / (values.quick ? 10 : 1);
-  const before = await count(earlier, workload, size);
-  let now = await count(praline, workload, size);
-  if (now >= FAILING_RATIO * before) now = Math.min(now, await count(praline, workload, size));
-  const isMissed = now >= FAILING_RATIO * before;
-  if (isMissed) failed += 1;
-  const figures = [before / 1e6, now / 1e6, now / before].map((value) => value.toFixed(2));
-  console.log(`| ${titleOf(workload, size)} | ${figures.join(' | ')}${isMissed ? ', **missed**' : ''} |`);
+console.log(`| for each of N: earlier, now and their ratio | | ${KINDS.join(' | ')} |\n| --- | --- |${' --: |'.repeat(KINDS.length)}`);
+let [passed, failed] = [0, 0];
+for (const [label, flags, only] of SETUPS) {
+  for (const workload of chosen.filter((one) => only?.some((name) => workloads[name] === one) ?? true)) {
+    const size = Number(workload.counted) / (values.quick ? 10 : 1);
+    const before = await count([earlier, ...flags], workload, size);
+    const isMissed = (/** @type {number} */ value, /** @type {number} */ kind) => value >= FAILING_RATIO * before[kind] + TIMER_CALLS;
+    let now = await count([praline, ...flags], workload, size);
+    if (now.some(isMissed)) now = (await count([praline, ...flags], workload, size)).map((value, kind) => Math.min(value, now[kind]));
+    if (now.some(isMissed)) failed += 1;
+    else passed += 1;
+    const each = (/** @type {number} */ value) => (value / size).toLocaleString('en', { maximumSignificantDigits: 3 });
+    const cells = now.map((value, kind) => `${each(before[kind])}; ${each(value)}; ${(value / before[kind]).toFixed(3)}${isMissed(value, kind) ? ', **missed**' : ''}`);
+    console.log(`| ${titleOf(workload, size)} | ${label} | ${cells.join(' | ')} |`);
+  }
 }
-if (process.env.PRALINE_COUNTS) appendFileSync(process.env.PRALINE_COUNTS, `instructions ${chosen.length - failed} ${failed} 0\n`);
+if (process.env.PRALINE_COUNTS) appendFileSync(process.env.PRALINE_COUNTS, `instructions ${passed} ${failed} 0\n`);
 process.exitCode = failed > 0 ? 1 : 0;

@@ -2,8 +2,9 @@
 //
 //   PRALINE=PROGRAM node benches/everyday/main.mjs [--quick] [--rounds N] [WORKLOAD…]
 //
-// Each figure is the median of three rounds on new chains. It includes the writes that follow the work, and excludes what the
-// server uses when idle. `--quick` takes one round at a tenth of each size. A full run fails if tracing a block that is ten times as
+// Each figure is the median of three rounds on new chains, with each server's default output. It
+// includes the writes that follow the work, and excludes what the server uses when idle. `--quick`
+// takes one round at a tenth of each size. A full run fails if tracing a block that is ten times as
 // large costs Praline more than 15 times as much. Linux only.
 
 import { resolve } from 'node:path';

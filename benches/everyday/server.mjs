@@ -22,7 +22,7 @@ export async function withServer([program, ...flags], action) {
   const url = `http://127.0.0.1:${port}`;
   // anvil writes old states below HOME, and valgrind its pipes below TMPDIR.
   const env = { ...process.env, HOME: folder, TMPDIR: folder };
-  const server = start(program, [...flags, '--silent', '--port', `${port}`, '--gas-limit', '200000000'], { cwd: folder, env });
+  const server = start(program, [...flags, '--port', `${port}`, '--gas-limit', '200000000'], { cwd: folder, env });
   try {
     const deadline = Date.now() + START_MS_MAX;
     while (!(await rpc(url, 'eth_blockNumber').catch(() => false))) {

@@ -82,6 +82,15 @@ export const workloads = {
       assert.equal(await rpc(url, 'eth_getStorageAt', [COUNTER, word(size - 1), 'latest']), word(size));
     },
   },
+  'single-cheats': {
+    title: 'N `anvil_setBalance`, one by one',
+    sizes: [1000],
+    counted: 300,
+    prepare: async (url, size) => async () => {
+      await repeat(size, (index) => rpc(url, 'anvil_setBalance', [address(0), hex(index + 1)]));
+      assert.equal(await rpc(url, 'eth_getBalance', [address(0), 'latest']), hex(size));
+    },
+  },
   'some-traces': { title: "`trace_transaction` for every fifth of a block's N transactions", sizes: [100], prepare: traced(parityTrace, 5) },
   traces: { title: "`trace_transaction` for each of a block's N transactions", sizes: [100, 1000], counted: 100, prepare: traced(parityTrace, 1) },
   'call-traces': { title: "`callTracer` for each of a block's N transactions", sizes: [100, 1000], anvilMax: 100, prepare: traced(callTrace, 1) },
