@@ -29,7 +29,7 @@ builds='tab build old check js-tracer'
 timed='unit kills seeds rust upgrade machines page tabs web3-own arm64 windows pauses instructions'
 shared=('projects-on-one projects-on-three drop-in' clients-on-three clients-on-one clients-on-two-of-three clients-on-anvil npm
     'go geth-blocks geth-answers geth-forks' java
-    clients-on-branch clients-on-three-in-one offline recipes wheel plugin hardhats newest like measured accuracy month alerts)
+    clients-on-branch clients-on-three-in-one offline recipes wheel plugin stand-ins hardhats newest like measured accuracy month alerts)
 # The step `rust` runs all Rust tests, including these selections, so a new test is always in a tier.
 rust_selections='unit kills seeds'
 first_tier="$rust_selections clients-on-three"
@@ -37,7 +37,7 @@ weekly='js-tracer site accuracy hardhats newest clients-on-one clients-on-two-of
 weekly+=' geth-blocks geth-answers geth-forks'
 long='tab tabs page wheel go java machines web3-own projects-on-one drop-in clients-on-branch recipes measured month'
 # These run once more after a failure. The client suites on clusters check safety properties throughout, and nextest retries by itself.
-retried='page tabs web3-own projects-on-one drop-in clients-on-one npm recipes wheel plugin hardhats like measured alerts'
+retried='page tabs web3-own projects-on-one drop-in clients-on-one npm recipes wheel plugin stand-ins hardhats like measured alerts'
 known="$builds $installs $timed ${shared[*]}"
 
 # Prints the steps that prepare a step.
@@ -55,9 +55,10 @@ needs() {
     unit | seeds | month) echo build ;;
     alerts) echo build promtool ;;
     wheel | go | geth-* | java) echo "$program" ;;
-    plugin | hardhats | like) echo "$program projects-install peers-install" ;;
+    plugin | stand-ins | hardhats | like) echo "$program projects-install peers-install" ;;
     npm) echo tab build npm-install ;;
-    projects-on-* | drop-in | accuracy | newest) echo "$program projects-install" ;;
+    drop-in) echo "$program projects-install recipes-install" ;;
+    projects-on-* | accuracy | newest) echo "$program projects-install" ;;
     measured | arm64 | windows) echo "$program projects-install pip" ;;
     esac
 }
@@ -135,14 +136,18 @@ perform() {
     projects-on-*) node tests/projects/run.mjs "${1#projects-on-}" ;;
     drop-in)
         node tests/projects/alone.mjs drop-in.test.mjs stacks/test.mjs stacks/lines.test.mjs stacks/profile.test.mjs \
-            stacks/remembered.test.mjs stacks/sourcify.test.mjs coverage/accuracy.test.mjs coverage/values.test.mjs guides/test.mjs
+            stacks/remembered.test.mjs stacks/sourcify.test.mjs stacks/failures.test.mjs stacks/vitest.test.mjs \
+            coverage/accuracy.test.mjs coverage/values.test.mjs guides/test.mjs
         ;;
     accuracy)
         PRALINE_COVERAGE_SETS=tokens,governance,uniswap,accounts,solady,morpho,drawn-1,drawn-26,drawn-30,drawn-89 \
-            PRALINE_COVERAGE_BUILDS=plain,optimizer,viaIR PRALINE_COVERAGE_ROUNDS=4 node tests/projects/alone.mjs coverage/{accuracy,values}.test.mjs
+            PRALINE_COVERAGE_BUILDS=plain,optimizer,viaIR PRALINE_COVERAGE_ROUNDS=4 node tests/projects/alone.mjs coverage/{accuracy,values}.test.mjs &&
+            PRALINE_COVERAGE_SETS=pools,misleading,variables-2,variables-9,variables-11,flow-1142 \
+                PRALINE_COVERAGE_BUILDS=plain,optimizer,viaIR node tests/projects/alone.mjs coverage/values.test.mjs
         ;;
     measured) node tests/projects/alone.mjs measured/test.mjs measured/builds.test.mjs ;;
-    plugin) node tests/projects/alone.mjs plugin/test.mjs ;;
+    plugin) node tests/projects/alone.mjs plugin/test.mjs plugin/failures.test.mjs ;;
+    stand-ins) scripts/npm_install.sh tests/npm/ganache && node tests/projects/alone.mjs ../npm/ganache/{api,install}.test.mjs ;;
     like) node tests/projects/alone.mjs like/test.mjs like/options.test.mjs like/habits.test.mjs like/answers.test.mjs ;;
     hardhats) node tests/projects/install.mjs plugin/versions && node tests/projects/alone.mjs plugin/versions/test.mjs ;;
     newest) scripts/test_newest.sh ;;

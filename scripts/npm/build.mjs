@@ -1,12 +1,13 @@
-// Builds the npm packages as tarballs: `praline-node-<os>-<cpu>` for each given program, `praline-node`, and the stand-ins for ganache.
+// Builds the npm packages as tarballs: `praline-node-<os>-<cpu>` for each given program,
+// `praline-node`, and the stand-ins for ganache.
 //
 //   node scripts/npm/build.mjs OUT linux-x64=target/dist/praline [darwin-arm64=… win32-x64=…]
 //
 // Names of systems and processors are Node's (`process.platform`, `process.arch`). The version is that of Cargo.toml. The
 // last lines are the tarballs' paths; publish them in that order. This script publishes nothing.
 // A `praline-simulator` and a `LICENSE-THIRD-PARTY` beside a program go into its package. scripts/package.sh provides both.
-// With `--private` before OUT, npm refuses to publish the packages, and the stand-ins depend on the files in OUT, because no
-// registry has them. scripts/pack.sh uses that.
+// With `--private` before OUT, npm refuses to publish the packages, and the stand-ins depend on the
+// files in OUT, because no registry has them. scripts/pack.sh uses that.
 
 import { execFileSync } from 'node:child_process';
 import { chmodSync, cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
@@ -100,7 +101,8 @@ function sourcePackage(source, complete) {
 
 function addPlatforms(manifest, names) {
   for (const name of names) {
-    // yarn fails if its registry lacks an optional dependency, but does not look for an optional peer.
+    // yarn fails if its registry lacks an optional dependency, but does not look for an optional
+    // peer.
     manifest[isPrivate ? 'peerDependencies' : 'optionalDependencies'][name] = version;
     if (isPrivate) manifest.peerDependenciesMeta[name] = { optional: true };
   }
