@@ -9,6 +9,7 @@
 const WebSocket = require('ws');
 const { Emitter } = require('./emitter.cjs');
 const { EventOrder, WRITES } = require('./event-order.cjs');
+const { MissedHeads } = require('./missed-heads.cjs');
 const { OptionError } = require('./options.cjs');
 const { VmEvents } = require('./vm/events.cjs');
 
@@ -108,6 +109,7 @@ class Provider extends Emitter {
     this._order = delaysEvents ? new EventOrder() : undefined;
     this._isLikeGanache = isLikeGanache;
     this._vmEvents = new VmEvents(this, (method, ...params) => this._perform(method, params), hasBufferStack);
+    this._missedHeads = new MissedHeads((method, ...params) => this._perform(method, params), (message) => this._receive(message));
     this._lastWrite = Promise.resolve();
     // Programs wait for `connect` before their first request, which reports a failed start.
     this.on('newListener', (name) => name === 'connect' && !this._isClosed && this._connect().catch(() => {}));
@@ -173,6 +175,7 @@ class Provider extends Emitter {
 
   _receive(message) {
     if (this._vmEvents.takes(message.params)) return;
+    this._missedHeads.noteEvent(message.params?.subscription);
     if (this._order) this._order.schedule(() => this._notify(message));
     else this._notify(message);
   }
@@ -189,6 +192,8 @@ class Provider extends Emitter {
     const [method, params] = [args.method, args.params ?? []];
     const run = () => {
       const result = this._vmEvents.around(method, params, () => this._perform(method, params));
+      // The caller gets the request's error.
+      if (this._isLikeGanache) this._missedHeads.follow(method, params, result).catch(() => {});
       return this._order?.inOrder(method, result) ?? result;
     };
     if (!this._isLikeGanache || !WRITES.test(method)) return run();

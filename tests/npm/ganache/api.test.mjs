@@ -274,3 +274,17 @@ for (const name of ['waffle-3', 'waffle-4']) {
     },
   );
 }
+
+compare('ganache', 'a subscription after a missing receipt gets one head', async (ganache, t) => {
+  const { provider, rpc } = chainOf(ganache, t, { instamine: 'strict' });
+  const heads = [];
+  provider.on('message', ({ data }) => heads.push(data.result.number));
+  for (let subscriptions = 0; subscriptions < 20; ) {
+    const hash = await rpc('eth_sendTransaction', { from, to });
+    if (await rpc('eth_getTransactionReceipt', hash)) continue;
+    const [id] = await Promise.all([rpc('eth_subscribe', 'newHeads'), provider.once('message')]);
+    await rpc('eth_unsubscribe', id);
+    subscriptions++;
+  }
+  return [heads.length, new Set(heads).size];
+});
