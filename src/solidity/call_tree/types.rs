@@ -8,11 +8,17 @@ use crate::{
 };
 use alloy::dyn_abi::DynSolType;
 use alloy_json_abi::{InternalType, Param};
-use std::{cell::Cell, collections::HashMap, ptr};
+use std::{
+    cell::Cell,
+    collections::{HashMap, HashSet},
+    ptr,
+};
 
 /// The limits on the nesting and on the parts of a type. A struct may contain itself.
 const DEPTH_MAX: usize = 12;
 const PARTS_MAX: usize = 2_000;
+
+const QUOTES: [char; 2] = ['"', '\''];
 
 /// Where a name is written or declared: a file, and maybe a contract in it.
 #[derive(Clone, Copy)]
@@ -35,8 +41,10 @@ enum Definition<'a> {
     Contract(Vec<&'a str>),
     /// A user-defined value type.
     Elementary(&'a str),
-    /// The name under which an import has found it.
-    Alias(&'a str),
+    /// An imported name, with its original, and the file that has it.
+    Alias(&'a str, Option<&'a Source>),
+    /// The name that an import gives to a whole file.
+    File(Option<&'a Source>),
     Enum(Vec<&'a str>),
     /// The words of each field, whose name is the last one.
     Struct(Vec<Vec<&'a str>>),
@@ -50,12 +58,18 @@ type Declared<'a> = (NameScope<'a>, Definition<'a>);
 #[derive(Default)]
 pub(super) struct NamedTypes<'a> {
     declared: HashMap<&'a str, Vec<Declared<'a>>>,
+    sources: Vec<&'a Source>,
+    /// For each file, those that it imports with all their names.
+    included: HashMap<*const Source, Vec<&'a Source>>,
     parts: Cell<usize>,
 }
 
 impl<'a> NamedTypes<'a> {
     pub(super) fn of(contract: &'a Compiled) -> Self {
-        let mut types = Self::default();
+        let mut types = Self {
+            sources: contract.derived().sources().map(AsRef::as_ref).collect(),
+            ..Self::default()
+        };
         for source in contract.derived().sources() {
             let syntax = Syntax::new(&source.text);
             types.read(
@@ -115,13 +129,7 @@ impl<'a> NamedTypes<'a> {
                     Definition::Constant((find(";") == sign + 2).then(|| syntax.word(sign + 1)))
                 }
                 "import" => {
-                    for alias in syntax.inside(at + 1).filter(|at| syntax.word(*at) == "as") {
-                        let definition = Definition::Alias(syntax.word(alias - 1));
-                        self.declared
-                            .entry(syntax.word(alias + 1))
-                            .or_default()
-                            .push((scope, definition));
-                    }
+                    self.read_import(syntax, at + 1..find(";"), scope);
                     continue;
                 }
                 _ => continue,
@@ -133,19 +141,66 @@ impl<'a> NamedTypes<'a> {
         }
     }
 
-    /// Returns each enum's members, by the name that an ABI gives it.
-    pub(super) fn enums(&self) -> impl Iterator<Item = (String, &[&'a str])> {
-        self.declared.iter().flat_map(|(name, all)| {
-            all.iter().filter_map(
-                move |(scope, definition)| match (definition, scope.contract) {
-                    (Definition::Enum(members), Some(contract)) => {
-                        Some((format!("{contract}.{name}"), &members[..]))
-                    }
-                    (Definition::Enum(members), None) => Some(((*name).to_owned(), &members[..])),
-                    _ => None,
-                },
-            )
-        })
+    fn read_import(&mut self, syntax: &Syntax<'a>, tokens: Tokens, scope: NameScope<'a>) {
+        let path = tokens
+            .clone()
+            .find_map(|at| syntax.word(at).strip_prefix(QUOTES)?.strip_suffix(QUOTES));
+        let file = path.and_then(|path| imported_file(&self.sources, scope.source, path));
+        let mut declare = |at, definition| {
+            self.declared
+                .entry(syntax.word(at))
+                .or_default()
+                .push((scope, definition));
+        };
+        let keyword = syntax.find(tokens.clone(), &["as"]);
+        if syntax.word(tokens.start) == "{" {
+            for item in syntax.items(syntax.inside(tokens.start)) {
+                declare(
+                    item.end - 1,
+                    Definition::Alias(syntax.word(item.start), file),
+                );
+            }
+        } else if keyword < tokens.end {
+            declare(keyword + 1, Definition::File(file));
+        } else {
+            self.included
+                .entry(ptr::from_ref(scope.source))
+                .or_default()
+                .extend(file);
+        }
+    }
+
+    /// Returns each enum's members, by its name in an ABI and by that in a resolved type.
+    pub(super) fn enums(&self) -> Vec<(String, &[&'a str])> {
+        let mut enums = Vec::new();
+        for (name, all) in &self.declared {
+            for (scope, definition) in all {
+                if let Definition::Enum(members) = definition {
+                    enums.extend(
+                        [scope.contract, self.qualifier(name, scope)].map(|qualifier| {
+                            (
+                                qualifier.map_or_else(
+                                    || (*name).to_owned(),
+                                    |qualifier| format!("{qualifier}.{name}"),
+                                ),
+                                &members[..],
+                            )
+                        }),
+                    );
+                }
+            }
+        }
+        enums
+    }
+
+    /// Returns an enum's contract, or its file if only that tells it from a namesake.
+    fn qualifier(&self, name: &str, scope: &NameScope<'a>) -> Option<&'a str> {
+        let mut namesakes = self.named(name).filter(|(scope, definition)| {
+            scope.contract.is_none() && matches!(definition, Definition::Enum(_))
+        });
+        scope
+            .contract
+            .or(namesakes.nth(1).map(|_| scope.source.path.as_str()))
     }
 
     fn named(&self, name: &str) -> impl Iterator<Item = &Declared<'a>> + use<'_, 'a> {
@@ -161,7 +216,7 @@ impl<'a> NamedTypes<'a> {
                 for (_, definition) in self.named(name) {
                     match definition {
                         Definition::Contract(bases) => waiting.extend(bases),
-                        Definition::Alias(original) => waiting.push(original),
+                        Definition::Alias(original, _) => waiting.push(original),
                         _ => {}
                     }
                 }
@@ -170,24 +225,49 @@ impl<'a> NamedTypes<'a> {
         found
     }
 
-    /// Returns what a name may mean: a member of the contract, or else a declaration of the same
-    /// file, or else one of any file, because imports are not followed.
+    /// Returns what a name may mean, with its original: a member of the contract, or else what the
+    /// file declares or imports. If an import cannot be followed, any file may have declared it.
     fn meanings(
         &self,
-        name: &str,
+        name: &'a str,
         contract: Option<&'a str>,
-        file: Option<&Source>,
-    ) -> Vec<&Declared<'a>> {
+        file: Option<&'a Source>,
+    ) -> Vec<(&'a str, &Declared<'a>)> {
         let contracts = self.with_bases(contract);
-        let distance = |(scope, _): &Declared<'a>| match scope.contract {
-            Some(owner) => contracts.contains(&owner).then_some(0),
-            None if file.is_some_and(|file| ptr::eq(file, scope.source)) => Some(1),
-            None => Some(2),
-        };
-        let nearest = self.named(name).filter_map(distance).min();
-        self.named(name)
-            .filter(|declared| nearest.is_some() && distance(declared) == nearest)
-            .collect()
+        let members = self.named(name).filter(|(scope, _)| {
+            scope
+                .contract
+                .is_some_and(|owner| contracts.contains(&owner))
+        });
+        let mut found: Vec<_> = members.map(|declared| (name, declared)).collect();
+        let (mut waiting, mut visited) = (
+            Vec::from_iter(found.is_empty().then_some((name, file))),
+            HashSet::new(),
+        );
+        while let Some((name, file)) = waiting.pop() {
+            let key = file.map(ptr::from_ref);
+            if !visited.insert((name, key)) {
+                continue;
+            }
+            let is_visible = |(scope, _): &&Declared<'a>| {
+                scope.contract.is_none() && key.is_none_or(|key| ptr::eq(key, scope.source))
+            };
+            for declared in self.named(name).filter(is_visible) {
+                match declared.1 {
+                    Definition::Alias(original, file) => waiting.push((original, file)),
+                    _ => found.push((name, declared)),
+                }
+            }
+            let included = key
+                .and_then(|key| self.included.get(&key))
+                .into_iter()
+                .flatten();
+            waiting.extend(included.map(|file| (name, Some(*file))));
+        }
+        match file {
+            Some(_) if found.is_empty() => self.meanings(name, None, None),
+            _ => found,
+        }
     }
 
     /// Returns the type with these words, unless it has none in the ABI, or may be one of several.
@@ -211,13 +291,20 @@ impl<'a> NamedTypes<'a> {
             [ref item @ .., "[", "]"] => array(item, ""),
             [ref item @ .., "[", length, "]"] => {
                 match self.meanings(length, scope.contract, Some(scope.source))[..] {
-                    [(_, Definition::Constant(value))] => array(item, (*value)?),
+                    [(_, (_, Definition::Constant(value)))] => array(item, (*value)?),
                     _ => array(item, length),
                 }
             }
             [name] | [name, "payable"] => elementary(name)
                 .or_else(|| self.declared_type(name, scope.contract, Some(scope.source), depth)),
-            [.., qualifier, ".", name] => self.declared_type(name, Some(qualifier), None, depth),
+            [.., qualifier, ".", name] => {
+                match self.meanings(qualifier, None, Some(scope.source))[..] {
+                    [(_, (_, Definition::File(file)))] => {
+                        self.declared_type(name, None, *file, depth)
+                    }
+                    _ => self.declared_type(name, Some(qualifier), None, depth),
+                }
+            }
             _ => None,
         }
     }
@@ -226,7 +313,7 @@ impl<'a> NamedTypes<'a> {
         &self,
         name: &'a str,
         contract: Option<&'a str>,
-        file: Option<&Source>,
+        file: Option<&'a Source>,
         depth: usize,
     ) -> Option<Param> {
         self.parts.set(self.parts.get() + 1);
@@ -234,13 +321,12 @@ impl<'a> NamedTypes<'a> {
             return None;
         }
         let meanings = self.meanings(name, contract, file).into_iter();
-        let mut params = meanings.map(|(scope, definition)| match definition {
+        let mut params = meanings.map(|(name, (scope, definition))| match definition {
             Definition::Contract(_) => elementary("address"),
             Definition::Elementary(kind) => elementary(kind),
-            Definition::Alias(original) => self.declared_type(original, None, None, depth + 1),
             Definition::Enum(_) => Some(Param {
                 internal_type: Some(InternalType::Enum {
-                    contract: scope.contract.map(str::to_owned),
+                    contract: self.qualifier(name, scope).map(str::to_owned),
                     ty: name.to_owned(),
                 }),
                 ..elementary("uint8")?
@@ -259,11 +345,44 @@ impl<'a> NamedTypes<'a> {
                     ..Param::default()
                 })
             }
-            Definition::Constant(_) => None,
+            Definition::Constant(_) | Definition::Alias(..) | Definition::File(_) => None,
         });
         let first = params.next()?;
         params.all(|other| other == first).then_some(first)?
     }
+}
+
+/// Returns the file that an import names. Remappings may change the start of its path, so that is
+/// the only file with the longest common end.
+fn imported_file<'a>(sources: &[&'a Source], importer: &Source, path: &str) -> Option<&'a Source> {
+    let mut parts = Vec::new();
+    if path.starts_with('.') {
+        parts.extend(importer.path.split('/'));
+        parts.pop();
+    }
+    for part in path.split('/').filter(|part| *part != ".") {
+        if part == ".." {
+            parts.pop();
+        } else {
+            parts.push(part);
+        }
+    }
+    // The empty part makes a whole path beat a longer one that ends with it.
+    let common = |source: &Source| {
+        let pairs = source
+            .path
+            .rsplit('/')
+            .chain([""])
+            .zip(parts.iter().rev().chain([&""]));
+        pairs.take_while(|(own, named)| own == *named).count()
+    };
+    let longest = sources
+        .iter()
+        .map(|source| common(source))
+        .max()
+        .filter(|count| *count > 0)?;
+    let mut best = sources.iter().filter(|source| common(source) == longest);
+    best.next().filter(|_| best.next().is_none()).copied()
 }
 
 pub(super) fn elementary(name: &str) -> Option<Param> {

@@ -62,7 +62,9 @@ function enumFacts(slot, type, enums, place) {
     return core.fields.flatMap((one, at) => enumFacts(slot.components[at], one, enums, place));
   const name = /^enum ([^[]+)/.exec(slot.internalType)?.[1];
   if (!enums?.[name]) return core.enum ? [absent('enums', place)] : [];
-  const [shown, truth] = [`${name} {${enums[name]}}`, `${core.enum} {${core.members}}`];
+  // A path tells namesakes in two files apart.
+  const declared = name.replace(/.*\.sol\./, '');
+  const [shown, truth] = [`${declared} {${enums[name]}}`, `${core.enum} {${core.members}}`];
   return [fact('enums', place, shown === truth, `${slot.name} is ${truth}, not ${shown}`)];
 }
 
