@@ -63,14 +63,15 @@ pub fn tree_text(json: &[u8], width: usize, shows_libraries: bool) -> serde_json
         ancestors.truncate(row.depth);
         let (caller, level) = ancestors.last().copied().unwrap_or((None, 0));
         let is_internal = matches!(&*row.kind, "function" | "modifier");
+        // The printed line follows in a row of its own.
+        let is_console = row.text.starts_with("console::");
         let is_folded = is_internal
             && !shows_libraries
             && !row.failed
-            && is_dependency(caller)
-            && is_dependency(source_of(row));
+            && (is_console || (is_dependency(caller) && is_dependency(source_of(row))));
         ancestors.push((source_of(row), level + usize::from(!is_folded)));
         if is_folded {
-            folded += 1;
+            folded += usize::from(!is_console);
             continue;
         }
         let mut text = row.text.clone();
@@ -108,7 +109,7 @@ pub fn tree_text(json: &[u8], width: usize, shows_libraries: bool) -> serde_json
     }
     if folded > 0 {
         note(&format!(
-            "Calls inside libraries are folded ({folded} in all). `praline trace --libraries` shows them."
+            "Calls inside libraries are folded ({folded} in all)."
         ));
     }
     if tree.truncated {
