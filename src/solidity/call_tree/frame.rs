@@ -28,6 +28,7 @@ use std::{cell::Cell, collections::HashMap, ptr};
 
 const KECCAK256: u8 = 0x20;
 const JUMP: u8 = 0x56;
+const LOG0: u8 = 0xa0;
 /// The limits on the hashed inputs that are listed, and on the size of each.
 const PREIMAGES_MAX: usize = 10_000;
 const PREIMAGE_BYTES_MAX: usize = 160;
@@ -54,6 +55,7 @@ struct Reader<'c, 'a> {
     /// What coverage has found, with the latest call first.
     judged: FrameRuns<'a>,
     twins: HashMap<(*const Function, Option<&'a str>), Twins<'a>>,
+    mentions: HashMap<[*const Function; 2], Option<Span<'a>>>,
     open: Vec<(usize, OpenCall<'a>)>,
     activations: Vec<Activation<'a>>,
     /// The program counter and the target of the last instruction, if that was a jump.
@@ -77,6 +79,7 @@ impl<'c, 'a> Reader<'c, 'a> {
             memory: Memory::new(recorded, &frame.input, value_room),
             judged,
             twins: HashMap::new(),
+            mentions: HashMap::new(),
             open: Vec::new(),
             activations: vec![Activation::default()],
             jump: None,
@@ -98,6 +101,10 @@ impl<'c, 'a> Reader<'c, 'a> {
             rows.name_frame(place, span);
         }
         while let Some((_, function, run)) = self.judged.runs.pop_if(|(begun, ..)| *begun <= now) {
+            if run.failed_statement.is_some() && !rows.is_in_function(place, &function) {
+                rows.nodes[place.node].failed_inlined =
+                    self.only_mention(rows, place.node, &function);
+            }
             rows.add_run(place, &function, run);
         }
         let own = span.filter(|span| rows.is_in_function(place, span));
@@ -110,6 +117,10 @@ impl<'c, 'a> Reader<'c, 'a> {
                 .map(|(_, span)| span)
         };
         rows.site = own.or_else(waiting).map(|span| (now, span.clone()));
+        // Calls and events keep their spans in an inlined function, unlike writes.
+        rows.inferred_site = span
+            .filter(|span| step.opcode >= LOG0 && own.is_none() && span.text().ends_with(')'))
+            .and_then(|span| self.only_mention(rows, place.node, span));
         let is_followed = code.no_locals.is_none() && self.judged.cut.is_none_or(|cut| now < cut);
         let followed = span.filter(|_| is_followed);
         if let Some((span, Activation { locals, .. })) = followed.zip(self.activations.last_mut()) {
@@ -151,6 +162,8 @@ impl<'c, 'a> Reader<'c, 'a> {
                 row,
                 twins.or_insert_with(|| self.code.twins(&callee, caller, &self.judged.possible)),
             );
+            rows.nodes[row].inferred_site =
+                self.only_mention(rows, rows.nodes[row].parent, &callee);
             let call = OpenCall::begin(
                 self.code,
                 (row, callee),
@@ -158,8 +171,28 @@ impl<'c, 'a> Reader<'c, 'a> {
                 &self.stack.words,
                 &self.memory,
             );
+            // Calls of one function may share their last instructions, but begin with their own.
+            let map = &self.code.program.map;
+            if !self.code.is_plain && !map.is_from_ir {
+                let start = call.address.pushed_at.and_then(|pc| map.span(pc)).cloned();
+                let site = &mut rows.nodes[row].site;
+                *site = site.take().map(|(now, _)| now).zip(start);
+            }
             self.open.push((self.walk.depth(), call));
         }
+    }
+
+    /// Returns the only word in a row's function that leads to another function.
+    fn only_mention(&mut self, rows: &Rows<'a>, row: usize, callee: &Span<'a>) -> Option<Span<'a>> {
+        let (caller, _) = rows.nodes[row]
+            .function
+            .as_ref()
+            .filter(|_| !self.code.is_plain)?;
+        let key = [caller.function, callee.function].map(ptr::from_ref);
+        self.mentions
+            .entry(key)
+            .or_insert_with(|| self.code.only_mention(caller, callee))
+            .clone()
     }
 
     fn end(&self, call: OpenCall<'a>, exit: Option<(Word, &[Word])>, rows: &mut Rows<'a>) {

@@ -13,6 +13,7 @@ use crate::{
     coverage::runs::is_plain,
     outline::Function,
     profile::program::{Program, is_modifier},
+    syntax::tokens,
 };
 use praline_chain::evm::trace::paths::Frame;
 use std::{
@@ -138,6 +139,24 @@ impl<'a> KnownCode<'a> {
         (!site.is_some_and(|site| site.names(callee.function))).then_some(Doubt::Merged)
     }
 
+    /// Returns the word of a function that leads to `callee`, also through others, if only one
+    /// does.
+    pub(super) fn only_mention(&self, caller: &Span<'a>, callee: &Span<'a>) -> Option<Span<'a>> {
+        let (range, name) = (&caller.function.range, callee.function.name.as_str());
+        let mut leading = tokens(caller.source.text.get(range.clone())?)
+            .skip(2)
+            .filter(|(_, word)| *word == name || self.program.reach(word).contains(name));
+        let (offset, word) = leading.next().filter(|_| leading.next().is_none())?;
+        let bytes = range.start + offset..range.start + offset + word.len();
+        // A function that is used as a value is called somewhere else.
+        caller.source.text[bytes.end..]
+            .starts_with('(')
+            .then(|| Span {
+                bytes,
+                ..caller.clone()
+            })
+    }
+
     /// Returns whether the optimizer may have replaced the code of `other` by the callee's.
     pub(super) fn may_stand_for(&self, callee: &Span<'a>, other: &Span<'a>) -> bool {
         !self.is_plain
@@ -164,11 +183,26 @@ impl<'a> KnownCode<'a> {
             words
                 .filter(|word| !word.starts_with(|c: char| c.is_alphanumeric() || "_$".contains(c)))
         };
+        let lasting_parts = |span: &Span<'a>| {
+            let has_any = |words: &[&str]| {
+                words
+                    .iter()
+                    .any(|word| span.function.mentions.contains(*word))
+            };
+            [
+                &["require", "revert"][..],
+                &["emit"],
+                &["for", "while"],
+                &[&span.function.name],
+            ]
+            .map(has_any)
+        };
         let twins = possible.iter().filter(|other| {
             !self.present.contains(&ptr::from_ref(other.function))
                 && (other.contract(), &other.function.name)
                     != (callee.contract(), &callee.function.name)
                 && self.may_stand_for(callee, other)
+                && lasting_parts(callee) == lasting_parts(other)
                 && caller
                     .is_none_or(|caller| self.program.reach(caller).contains(&*other.function.name))
         });

@@ -2,7 +2,7 @@
 
 use super::{
     Assignment, CallTree, Code, Round, Row, Subject,
-    rows::{Details, Node, Origin, Rows, Site},
+    rows::{Details, Node, Origin, Rows},
 };
 use crate::{
     code_map::Span,
@@ -52,16 +52,21 @@ impl<'r, 'a> Execution<'r, 'a> {
 
     /// Returns the span of a site, unless it is that of a block, or of a statement that may not
     /// have run.
-    fn confirmed<'s>(&self, site: Option<&'s Site<'a>>) -> Option<&'s Span<'a>> {
-        let (_, span) = site.filter(|(_, span)| {
-            span.is_in(self.function.function) && !span.text().ends_with('}')
-        })?;
+    fn confirmed<'s>(&self, site: Option<&'s Span<'a>>) -> Option<&'s Span<'a>> {
+        let span =
+            site.filter(|span| span.is_in(self.function.function) && !span.text().ends_with('}'))?;
         let has_run = || Some(self.statements()?.contains(&statement_around(span)?.start));
         (self.origin.is_plain || has_run()?).then_some(span)
     }
 
     /// Returns the offset of what has led to a child row.
     fn offset_of(&self, child: &Node<'a>) -> Option<usize> {
+        self.mapped_offset_of(child)
+            .or_else(|| Some(self.confirmed(child.inferred_site.as_ref())?.bytes.start))
+    }
+
+    /// Returns that offset if the source map shows it.
+    fn mapped_offset_of(&self, child: &Node<'a>) -> Option<usize> {
         if let (Subject::Function(call), true) = (&child.subject, child.is_modifier()) {
             let range = &self.function.function.range;
             let syntax = Syntax::new(self.function.source.text.get(range.clone())?);
@@ -71,7 +76,7 @@ impl<'r, 'a> Execution<'r, 'a> {
             let only = named.next().filter(|_| named.next().is_none())?;
             return Some(range.start + syntax.tokens[only].0);
         }
-        let span = self.confirmed(child.site.as_ref())?;
+        let span = self.confirmed(child.site.as_ref().map(|(_, span)| span))?;
         (self.origin.is_plain || can_cause(span, &child.subject)).then_some(span.bytes.start)
     }
 }
@@ -119,8 +124,11 @@ pub(super) fn into_tree(mut rows: Rows<'_>) -> CallTree<'_> {
     while let Some((index, depth, is_undone, knows_caller)) = waiting.pop() {
         let node = &rows.nodes[index];
         let caller = Execution::of(&rows, node.parent).filter(|_| knows_caller);
+        let is_mapped = caller
+            .as_ref()
+            .is_some_and(|caller| caller.mapped_offset_of(node).is_some());
         let site = caller.and_then(|caller| Some((caller.offset_of(node)?, caller)));
-        let (subject, is_certain) = with_twins(node, site.is_some());
+        let (subject, is_certain) = with_twins(node, is_mapped);
         let (site, own) = (
             site.filter(|_| is_certain),
             Execution::of(&rows, index).filter(|_| is_certain),
@@ -172,7 +180,14 @@ fn failed_offset<'a>(rows: &Rows<'a>, node: &Node<'a>, own: &Execution<'_, 'a>) 
     {
         return own.offset_of(child).filter(|_| with_twins(child, true).1);
     }
-    let span = own.confirmed(node.last_site.as_ref())?;
+    let judged = own
+        .details
+        .and_then(|details| details.run.as_ref()?.failed_statement);
+    let judged = judged.or_else(|| Some(own.confirmed(node.failed_inlined.as_ref())?.bytes.start));
+    if judged.is_some() && node.has_failed && !own.origin.is_plain {
+        return judged;
+    }
+    let span = own.confirmed(node.last_site.as_ref().map(|(_, span)| span))?;
     // The optimizer lets a statement revert in the code of an earlier one.
     let is_last = || Some(*own.statements()?.last()? == statement_around(span)?.start);
     (own.origin.is_plain || is_last()?).then_some(span.bytes.start)

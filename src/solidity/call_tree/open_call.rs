@@ -21,7 +21,7 @@ pub(super) struct OpenCall<'a> {
     callee: Span<'a>,
     /// The height of the stack below the return address, the address itself, and the arguments.
     base: usize,
-    address: Word,
+    pub(super) address: Word,
     words: Vec<Word>,
     /// These are read at the start, because the function may change what they refer to.
     arguments: Vec<Slot<'a>>,

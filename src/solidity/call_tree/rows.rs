@@ -32,6 +32,7 @@ pub(super) type Site<'a> = (Moment, Span<'a>);
 pub(super) struct Origin<'a> {
     pub(super) contract: &'a Compiled,
     pub(super) is_plain: bool,
+    is_from_ir: bool,
     pub(super) no_locals: Option<&'static str>,
 }
 
@@ -44,6 +45,10 @@ pub(super) struct Node<'a> {
     /// What has led to it in its parent's function, and what ran last in its own if it has failed.
     pub(super) site: Option<Site<'a>>,
     pub(super) last_site: Option<Site<'a>>,
+    /// The only word of its parent's function that can have led to it.
+    pub(super) inferred_site: Option<Span<'a>>,
+    /// The only word of its own function that leads to the inlined one that has reverted.
+    pub(super) failed_inlined: Option<Span<'a>>,
     pub(super) function: Option<(Span<'a>, Origin<'a>)>,
     /// See [`KnownCode::twins`].
     pub(super) twins: Vec<(Span<'a>, bool)>,
@@ -63,6 +68,8 @@ impl<'a> Node<'a> {
             has_failed: false,
             site,
             last_site: None,
+            inferred_site: None,
+            failed_inlined: None,
             function: None,
             twins: Vec::new(),
             sequel: None,
@@ -97,6 +104,7 @@ pub(super) struct Rows<'a> {
     pub(super) preimages: BTreeMap<B256, Vec<u8>>,
     /// The running expression of the current row's function, if an instruction shows it.
     pub(super) site: Option<Site<'a>>,
+    pub(super) inferred_site: Option<Span<'a>>,
     origin: Option<Origin<'a>>,
     /// The function that the last instruction has begun.
     entered: Option<(usize, Span<'a>)>,
@@ -160,10 +168,11 @@ impl<'a> Rows<'a> {
         index: usize,
         code: Option<&KnownCode<'a>>,
     ) -> Option<(Place, &'a Frame, &'a FrameEffects)> {
-        self.site = None;
+        (self.site, self.inferred_site) = (None, None);
         self.origin = code.map(|code| Origin {
             contract: code.contract,
             is_plain: code.is_plain,
+            is_from_ir: code.program.map.is_from_ir,
             no_locals: code.no_locals,
         });
         let (node, (frame, effects)) = ((*self.homes.get(index)?)?, self.frames[index]);
@@ -189,6 +198,22 @@ impl<'a> Rows<'a> {
         self.nodes[place.node].sequel.unwrap_or(place.node)
     }
 
+    /// Returns the row that the running instruction belongs to for certain. With `viaIR`, the code
+    /// of a modifier may contain the function's body.
+    fn certain(&self, place: Place) -> Place {
+        let node = &self.nodes[place.node];
+        let may_be_body = node.is_modifier()
+            && self.origin.is_some_and(|origin| origin.is_from_ir)
+            && self
+                .site
+                .as_ref()
+                .is_none_or(|(_, span)| !span.text().ends_with(')'));
+        Place {
+            node: if may_be_body { node.parent } else { place.node },
+            ..place
+        }
+    }
+
     /// Returns whether a row is a modifier that later rows have interrupted.
     fn is_after_body(&self, index: usize) -> bool {
         let node = &self.nodes[index];
@@ -206,6 +231,7 @@ impl<'a> Rows<'a> {
             self.is_truncated = true;
             return None;
         }
+        let place = self.certain(place);
         let mut parent = self.current(place);
         if self.is_after_body(parent) {
             let node = &mut self.nodes[parent];
@@ -219,7 +245,10 @@ impl<'a> Rows<'a> {
             parent = self.push(sequel);
             self.nodes[place.node].sequel = Some(parent);
         }
-        Some(self.push(Node::new(subject, parent, self.site.clone())))
+        Some(self.push(Node {
+            inferred_site: self.inferred_site.clone(),
+            ..Node::new(subject, parent, self.site.clone())
+        }))
     }
 
     fn push(&mut self, node: Node<'a>) -> usize {
@@ -234,7 +263,7 @@ impl<'a> Rows<'a> {
         if let Some((_, index)) = self.inner[parent].pop_front_if(|(at, _)| *at == position) {
             let (frame, effects) = self.frames[index];
             self.homes[index] = self.add(place, Subject::Call(frame, effects));
-            self.charge(place, frame.gas);
+            self.charge(self.certain(place), frame.gas);
         }
     }
 
@@ -318,7 +347,7 @@ impl<'a> Rows<'a> {
 
     /// Marks the rows from a frame's last instruction up to the frame.
     pub(super) fn mark_failed(&mut self, place: Place, home: Place) {
-        let mut index = self.current(place);
+        let mut index = self.current(self.certain(place));
         self.nodes[index].last_site = self.site.take();
         while index > home.node {
             self.nodes[index].has_failed = true;

@@ -20,6 +20,8 @@ pub(super) struct Word {
     pub(super) value: Option<U256>,
     /// The number of the `PUSH` that it comes from. It tells a return address from an equal number.
     pub(super) push: Option<usize>,
+    /// The program counter of that `PUSH`.
+    pub(super) pushed_at: Option<u32>,
 }
 
 pub(super) struct Stack<'a> {
@@ -50,6 +52,7 @@ impl<'a> Stack<'a> {
                 words.push(Word {
                     value: data.map(U256::from_be_slice),
                     push: Some(self.pushes),
+                    pushed_at: Some(step.position.pc),
                 });
             }
             DUP1..=DUP16 => words.extend(
@@ -76,7 +79,7 @@ impl<'a> Stack<'a> {
                 {
                     *top = Word {
                         value: self.computed.next().copied(),
-                        push: None,
+                        ..Word::default()
                     };
                 }
             }

@@ -1,6 +1,8 @@
 //! Tells a call tree which statements each single call of a function has run.
 
-use super::{failure::span_of, flow::Kind, judge, marked, marks::Build, walk::EndedPass};
+use super::{
+    failure::span_of, flow::Kind, judge, marked, marks::Build, program::Program, walk::EndedPass,
+};
 use crate::{Compiled, code_map::Span};
 use praline_chain::evm::trace::paths::{Frame, Position};
 use std::{
@@ -23,6 +25,8 @@ pub(crate) fn moment(position: Position) -> Moment {
 pub(crate) struct Run {
     /// The offsets of the statements that have run.
     pub(crate) statements: BTreeSet<usize>,
+    /// The offset of the check or the `revert` that has ended it.
+    pub(crate) failed_statement: Option<usize>,
     /// The rounds of its loops, in order. Only a build without the optimizer has them.
     pub(crate) rounds: Vec<LoopRound>,
 }
@@ -62,6 +66,24 @@ pub(crate) fn statement_around(span: &Span<'_>) -> Option<Range<usize>> {
     statement.map(|node| node.bytes.clone())
 }
 
+fn is_failure(kind: Kind) -> bool {
+    matches!(kind, Kind::Failure | Kind::Revert)
+}
+
+/// Returns the offsets of the steps of some kinds that a pass has run.
+fn offsets(
+    pass: &EndedPass,
+    contract: &Compiled,
+    program: &Program,
+    is_wanted: fn(Kind) -> bool,
+) -> impl Iterator<Item = usize> {
+    let steps = pass
+        .steps
+        .iter()
+        .filter(move |step| is_wanted(program.steps[**step].kind));
+    steps.filter_map(|step| Some(span_of(contract, program, *step)?.bytes.start))
+}
+
 impl<'a> FrameRuns<'a> {
     /// Judges a frame as coverage does. It lists about `rounds_max` rounds of loops.
     pub(crate) fn of(
@@ -82,15 +104,13 @@ impl<'a> FrameRuns<'a> {
         let (mut rounds, mut cut) = (0, None::<Moment>);
         let mut listener = |pass: EndedPass| {
             let (unit, begun) = (&program.steps[pass.unit], moment(pass.begun));
-            let steps = pass
-                .steps
-                .iter()
-                .filter(|step| program.steps[**step].kind.is_statement());
-            let statements: BTreeSet<_> = steps
-                .filter_map(|step| Some(span(*step)?.bytes.start))
-                .collect();
+            let statements: BTreeSet<_> =
+                offsets(&pass, contract, program, Kind::is_statement).collect();
             let run = runs.entry(pass.run).or_default();
             run.statements.extend(&statements);
+            run.failed_statement = run
+                .failed_statement
+                .or_else(|| offsets(&pass, contract, program, is_failure).next());
             if is_function(pass.unit) {
                 starts.extend(span(pass.unit).map(|function| (pass.id, (begun, function))));
             } else if unit.kind == Kind::Iteration

@@ -26,7 +26,8 @@ const seed = env.PRALINE_COVERAGE_SEED ?? '1';
 const BUILDS = ['plain', 'optimizer', 'viaIR'];
 const SHOWN_MIN = {
   frames: [90, 90, 90],
-  names: [95, 60, 25],
+  // The functions behind user-defined operators have no rows.
+  names: [90, 50, 25],
   arguments: [90, 90, 10],
   results: [90, 80, 0],
   compounds: [90, 80, 0],
@@ -39,7 +40,8 @@ const SHOWN_MIN = {
   'marks of rounds': [90, 0, 0],
   'round indexes': [0, 0, 0],
   locals: [90, 0, 0],
-  'compound locals': [80, 0, 0],
+  // Fields that are assigned as the parts of a tuple are not shown.
+  'compound locals': [50, 0, 0],
   'locals of assembly': [50, 0, 0],
 };
 /** These may be wrong as often as coverage. No other fact may ever be wrong. */
