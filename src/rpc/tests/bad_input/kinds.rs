@@ -323,6 +323,16 @@ fn cheat(name: &str) -> Row {
             json!({"to": ADDRESS}),
             json!([1, true, [], "0x12", {"to": 1}]),
         ),
+        "Execution" => (
+            "hash",
+            json!(HASH),
+            json!([1, true, [], "0x12", "f12", {"to": 1}]),
+        ),
+        "TreeOptions" => (
+            "options",
+            json!({"width": 80}),
+            json!([1, true, [], {"txIndex": "x"}, {"width": []}, {"libraries": 1}]),
+        ),
         "ChainIds" => ("chain ids", json!(["0x1"]), json!([1, true, {}, ["one"]])),
         "Batch" => (
             "calls",
