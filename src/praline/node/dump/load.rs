@@ -110,6 +110,14 @@ impl ReadDump {
         // Take the stamp first, so that a change during the read makes the file foreign.
         let stamp = Stamp::of(&path).map_err(unreadable)?;
         let file = BufReader::new(File::open(&path).map_err(unreadable)?);
+        // It may be what a crash has left of a dump, so it does not count as a missing file.
+        if path
+            .metadata()
+            .is_ok_and(|found| found.is_file() && found.len() == 0)
+        {
+            let advice = r#"the file is empty; to start a new chain, delete it or write {"accounts": {}} to it"#;
+            return Err(unreadable(io::Error::other(advice)));
+        }
         let parsed = Dump::read(saved::json(Box::new(file)).map_err(unreadable)?);
         let dump = parsed.map_err(|error| unloadable(&path, error))?;
         Ok(Self { path, stamp, dump })
