@@ -21,7 +21,7 @@ const FAILURES = {
   'one member that is down': ['MemberIsDown', [1], { up: 0 }],
   'a member without a majority': ['MemberIsAway', [2], { praline_consensus_has_majority: 0 }],
   'an unreachable peer': ['MemberIsAway', [0, 1], { praline_consensus_peer_reachable: 0 }],
-  'a wrong clock': ['TimeIsWrong', [0], { praline_warnings: 1 }],
+  'a wrong clock': ['NodeHasWarnings', [0], { praline_warnings: 1 }],
   'a nearly full disk': ['DiskIsLow', [1], { praline_disk_low: 1 }],
 };
 /** These depend on the disk and the load of the machine that runs the test. */

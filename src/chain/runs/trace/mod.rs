@@ -117,7 +117,7 @@ pub enum TraceError {
     },
     /// Other traces use the memory for traces.
     #[error(
-        "other traces take the memory of this node, or it has too little for this one: repeat the request later, ask for less, or give the node more memory"
+        "the node has too little free memory for this trace: ask for less, or give the node more memory. If other traces take the memory of this node, repeat the request later"
     )]
     Busy,
     /// The transaction cannot be executed on this state.

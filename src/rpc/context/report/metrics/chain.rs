@@ -151,7 +151,7 @@ fn contact(
     gauge(
         encoder,
         "warnings",
-        "Wrong clocks, and pruning that waits after a jump of time",
+        "Wrong clocks, low memory, and pruning that waits after a jump of time",
         warnings,
     )?;
     let peers = peers.as_ref();
