@@ -214,7 +214,18 @@ compare('ganache-core', 'a read waits for an earlier write', (ganache, t) => {
   return Promise.all([rpc('evm_mine'), rpc('eth_blockNumber')]);
 });
 
-compare('ganache-core', 'an event precedes the response', async (ganache, t) => {
+test('ganache-core: a log follows the response', { timeout: 120_000 }, async (t) => {
+  const { provider, rpc } = chainOf(ours('ganache-core'), t);
+  await rpc('eth_subscribe', 'logs', {});
+  for (let round = 0; round < 20; round++) {
+    const hash = await rpc('eth_sendTransaction', { from, data: LOG });
+    const event = calledBack((done) => provider.once('data', done));
+    await rpc('eth_blockNumber');
+    assert.equal((await event)[1].params.result.transactionHash, hash);
+  }
+});
+
+compare('ganache-core', 'a head precedes the response', async (ganache, t) => {
   const { provider, rpc } = chainOf(ganache, t);
   const seen = [];
   provider.on('data', (error, { method, params }) =>
@@ -279,7 +290,7 @@ compare('ganache', 'a subscription after a missing receipt gets one head', async
   const { provider, rpc } = chainOf(ganache, t, { instamine: 'strict' });
   const heads = [];
   provider.on('message', ({ data }) => heads.push(data.result.number));
-  for (let subscriptions = 0; subscriptions < 20; ) {
+  for (let subscriptions = 0; subscriptions < 20;) {
     const hash = await rpc('eth_sendTransaction', { from, to });
     if (await rpc('eth_getTransactionReceipt', hash)) continue;
     const [id] = await Promise.all([rpc('eth_subscribe', 'newHeads'), provider.once('message')]);
