@@ -2,7 +2,7 @@
 
 'use strict';
 
-const { isTracing, startTracing } = require('./lib/call-trees.cjs');
+const { isTracing, startTracing, warnOfOtherNetwork } = require('./lib/call-trees.cjs');
 const { HardhatChain } = require('./lib/hardhat/chain.cjs');
 const { watchMocha } = require('./lib/hardhat/failed-tests.cjs');
 const { decodeLogs, replaceNetwork } = require('./lib/hardhat/internals2.cjs');
@@ -53,6 +53,7 @@ extendConfig((/** @type {any} */ config, /** @type {any} */ userConfig) => {
   if (!isOff() && withPluginErrors(isTracing)) traceTests();
   task('test').setAction((/** @type {any} */ flags, /** @type {unknown} */ _, /** @type {() => Promise<unknown>} */ runSuper) => {
     if (flags.pralineTrace) traceTests();
+    if (hre.network.name !== 'hardhat') warnOfOtherNetwork(hre.network.name);
     return withReports(flags, project(), () => runSuper());
   });
 });

@@ -2,7 +2,7 @@
 
 import { existsSync, readdirSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { isTracing, startTracing } from './lib/call-trees.cjs';
+import { isTracing, startTracing, warnOfOtherNetwork } from './lib/call-trees.cjs';
 import { HardhatChain } from './lib/hardhat/chain.cjs';
 import { watchMocha, watchNodeTest } from './lib/hardhat/failed-tests.cjs';
 import { isOff, readPluginOptions } from './lib/hardhat/options.cjs';
@@ -140,6 +140,8 @@ function runWithReports(flags, hre, runSuper) {
 /** @type {Action} */
 async function runAllTests(flags, hre, runSuper) {
   const result = await runWithReports(flags, hre, runSuper);
+  const { network } = hre.globalOptions;
+  if (hre.config.networks[network]?.type === 'http') warnOfOtherNetwork(network);
   if ((flags.pralineCov || flags.pralineGas) && hasSolidityTests(hre.config.paths, flags.testFiles)) {
     console.log("Incomplete: tests written in Solidity run on Hardhat's own EVM, so the report does not count their calls.");
   }

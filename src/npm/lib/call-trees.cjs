@@ -30,6 +30,14 @@ function startTracing() {
   if (process.stdout.columns) process.env.COLUMNS ??= `${process.stdout.columns}`;
 }
 
+/** Says why the tests on a network with its own node get no trees. */
+function warnOfOtherNetwork(/** @type {string} */ name) {
+  if (isTracing())
+    console.warn(
+      `praline: tests on the network \`${name}\` get no call trees, because the plugin does not run its node`,
+    );
+}
+
 async function fetchTree(/** @type {Execution} */ { call, params: [subject, block, overrides] }) {
   if (!subject) return 'No call tree: the node has not kept this failure.';
   const width = Math.max(40, (parseInt(process.env.COLUMNS ?? '') || 100) - INDENT);
@@ -66,4 +74,4 @@ async function callTrees(executions) {
   return parts.map((part) => `\n\n${part}`).join('');
 }
 
-module.exports = { callTrees, isTracing, startTracing };
+module.exports = { callTrees, isTracing, startTracing, warnOfOtherNetwork };

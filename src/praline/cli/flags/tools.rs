@@ -146,7 +146,9 @@ fn hash_or_failure(text: &str) -> Result<String, &'static str> {
     match text.parse::<alloy::primitives::B256>() {
         Ok(hash) => Ok(hash.to_string()),
         Err(_) if text.len() == 16 && text.starts_with('f') => Ok(text.to_owned()),
-        Err(_) => Err("expected 0x and 64 hex digits, or the id of a failed call"),
+        Err(_) => {
+            Err("expected 0x and 64 hex digits, or only the id at the end of a failed call's link")
+        }
     }
 }
 

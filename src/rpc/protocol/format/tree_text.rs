@@ -109,7 +109,7 @@ pub fn tree_text(json: &[u8], width: usize, shows_libraries: bool) -> serde_json
     }
     if folded > 0 {
         note(&format!(
-            "Calls inside libraries are folded ({folded} in all)."
+            "Calls inside dependencies are folded ({folded} in all)."
         ));
     }
     if tree.truncated {
