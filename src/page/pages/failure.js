@@ -32,7 +32,7 @@ async function load(id) {
       <div class="titled"><h1 class="deed">${deed(request, undefined)}</h1><span class="status failed">Failed</span></div>
       <p class="failure">${rootCause(root)}</p>${stackTrace(root.stack, !showsLine)}
     </header>
-    <p class="quiet">${tree.method} from ${addressLink(root.from)} at block ${Number(tree.blockNumber)}, ${new Date(tree.time).toLocaleTimeString()}. Nothing was mined.</p>
+    <p class="quiet">${tree.method} from ${addressLink(root.from)} at ${new Date(tree.time).toLocaleTimeString()}, with block number ${Number(tree.blockNumber)}. Nothing was mined.</p>
     <section><h2>Calls</h2>${stepper.view()}</section>
     <section><h2>In a terminal</h2>${snippet(sh`praline trace ${id} --url ${rpcUrl()}`)}</section>`;
   return () => asOf(stepper.moment, view);
