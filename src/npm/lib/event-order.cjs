@@ -17,8 +17,9 @@ class EventOrder {
 
   /**
    * Returns the response as the caller gets it.
+   * @template Result
    * @param {string} method
-   * @param {Promise<unknown>} response
+   * @param {Promise<Result>} response
    */
   inOrder(method, response) {
     if (!WRITES.test(method)) return response.finally(() => this.#lastEvent);

@@ -98,17 +98,15 @@ class Provider extends Emitter {
    * @param options the result of `getOptions`
    * @param initialAccounts the result of `getInitialAccounts`
    * @param delaysEvents whether an event follows the response to its write, as in ganache
-   * @param delaysOnlyLogs whether the other events precede the response, as in ganache 6
    * @param isLikeGanache whether errors have ganache's names, and writes take effect in the order of the calls
    * @param hasBufferStack whether the stack of a step has buffers, as in ganache's older versions
    */
-  constructor({ start, stop, options, initialAccounts, delaysEvents = true, delaysOnlyLogs = false, isLikeGanache = false, hasBufferStack = false }) {
+  constructor({ start, stop, options, initialAccounts, delaysEvents = true, isLikeGanache = false, hasBufferStack = false }) {
     super();
     Object.assign(this, { _start: start, _stop: stop, _options: options, _initialAccounts: initialAccounts });
     this._connection = undefined;
     this._isClosed = false;
     this._order = delaysEvents ? new EventOrder() : undefined;
-    this._delaysOnlyLogs = delaysOnlyLogs;
     this._isLikeGanache = isLikeGanache;
     this._vmEvents = new VmEvents(this, (method, ...params) => this._perform(method, params), hasBufferStack);
     this._missedHeads = new MissedHeads((method, ...params) => this._perform(method, params), (message) => this._receive(message));
@@ -178,7 +176,7 @@ class Provider extends Emitter {
   _receive(message) {
     if (this._vmEvents.takes(message.params)) return;
     this._missedHeads.noteEvent(message.params?.subscription);
-    if (this._order && (!this._delaysOnlyLogs || message.params?.result?.topics)) this._order.schedule(() => this._notify(message));
+    if (this._order) this._order.schedule(() => this._notify(message));
     else this._notify(message);
   }
 

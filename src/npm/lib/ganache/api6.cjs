@@ -9,7 +9,7 @@ const { Provider6 } = require('./provider6.cjs');
 const { Server6 } = require('./server6.cjs');
 
 const version = '2.13.2';
-const habits = { delaysOnlyLogs: true };
+const habits = { delaysEvents: false };
 
 /** @param {object} [options] */
 function provider(options) {

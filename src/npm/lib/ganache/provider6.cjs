@@ -4,7 +4,7 @@
 'use strict';
 
 const { EventEmitter } = require('node:events');
-const { WRITES } = require('../event-order.cjs');
+const { EventOrder, WRITES } = require('../event-order.cjs');
 const { toParameter } = require('../provider.cjs');
 
 /**
@@ -60,7 +60,13 @@ class Provider6 extends EventEmitter {
     this.manager = { state: { blockchain } };
     // ganache's engine polls for blocks until it is stopped. Here, nothing polls.
     this.engine = { manager: this.manager, stop() {} };
-    inner.on('data', (notification) => this.emit('data', null, notification));
+    // Logs follow the response to their write, and the other events precede it.
+    const logOrder = new EventOrder();
+    inner.on('data', (notification) => {
+      const emit = () => this.emit('data', null, notification);
+      if (notification.params?.result?.topics) logOrder.schedule(emit);
+      else emit();
+    });
     /** @type {Promise<unknown>} Waffle wraps this function right after it has made the provider. */
     let last = Promise.resolve().then(() => blockchain.createVMFromStateTrie());
 
@@ -70,7 +76,7 @@ class Provider6 extends EventEmitter {
     const afterEvents = async (payload) => {
       hasSubscribed ||= payload?.method === 'eth_subscribe';
       const answered = await answer(inner, payload);
-      // ganache 6 emits a write's events first. The node sends them before it answers a later read.
+      // ganache 6 emits a write's heads first. The node sends them before it answers a later read.
       if (hasSubscribed && WRITES.test(payload?.method))
         await answer(inner, { method: 'eth_blockNumber' });
       return answered;
@@ -78,7 +84,7 @@ class Provider6 extends EventEmitter {
 
     /** @param {Payload} payload */
     const inTurn = (payload) => {
-      const answered = last.then(() => afterEvents(payload));
+      const answered = last.then(() => logOrder.inOrder(payload?.method, afterEvents(payload)));
       if (!options?.asyncRequestProcessing) last = answered;
       return answered;
     };
