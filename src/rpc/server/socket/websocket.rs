@@ -7,7 +7,7 @@ use super::{
 use crate::{
     context::caller::Caller,
     endpoint::Endpoint,
-    protocol::response::Reply,
+    protocol::{limits::Group, response::Reply},
     server::{
         http::parts::Parts,
         incoming::Counted,
@@ -50,6 +50,8 @@ struct Socket {
     stream: WebSocketStream<Counted<TokioIo<Upgraded>>>,
     /// Whether the client has sent anything since the last ping.
     is_alive: bool,
+    /// A local program may be compiling or at a breakpoint, and its socket closes when it ends.
+    may_be_silent: bool,
     /// The reason of a normal closure, if the node stops with one.
     normal_close: Option<&'static str>,
 }
@@ -131,6 +133,7 @@ async fn serve(
     let socket = Socket {
         stream: WebSocketStream::from_raw_socket(io, Role::Server, Some(config)).await,
         is_alive: true,
+        may_be_silent: caller.quota.group == Group::Local,
         normal_close: endpoint.node().conventions.normal_close,
     };
     let mut stop = shared.stop.clone();
@@ -203,7 +206,7 @@ impl Transport for Socket {
     }
 
     async fn probe(&mut self, is_idle: bool) -> Result<(), Unread> {
-        let is_silent = !std::mem::take(&mut self.is_alive) && is_idle;
+        let is_silent = !std::mem::take(&mut self.is_alive) && is_idle && !self.may_be_silent;
         if is_silent || self.stream.get_ref().message.is_overdue() {
             return Err(Unread);
         }

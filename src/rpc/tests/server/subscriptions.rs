@@ -305,3 +305,17 @@ async fn a_message_that_is_too_large_ends_the_connection() {
         "{end:?}"
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_local_program_need_not_answer_pings() {
+    use tokio::io::AsyncReadExt as _;
+    let servers =
+        Servers::configured(|config, _| config.limits.ping = Duration::from_millis(20)).await;
+    let mut socket = Socket::open(&servers, 1).await;
+    assert_eq!(socket.call("eth_blockNumber", json!([])).await, "0x0");
+    // These reads bypass the codec, which would answer.
+    for _ in 0..5 {
+        assert_eq!(socket.0.get_mut().read_u16().await.unwrap(), 0x8900);
+    }
+    assert_eq!(socket.call("eth_blockNumber", json!([])).await, "0x0");
+}
