@@ -35,7 +35,8 @@ const SHOWN_MIN = {
   enums: [50, 50, 0],
   marks: [90, 80, 50],
   lines: [90, 70, 25],
-  'failed lines': [80, 50, 25],
+  // With `viaIR`, reverts without data of their own share their code, which has no line.
+  'failed lines': [80, 50, 15],
   rounds: [80, 0, 0],
   'marks of rounds': [90, 0, 0],
   'round indexes': [0, 0, 0],
