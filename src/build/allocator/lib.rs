@@ -13,9 +13,13 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 /// Half of the time after which mimalloc gives up a free page.
 const INTERVAL: Duration = Duration::from_millis(500);
 
-/// Makes the allocator map further memory piece by piece instead of in large arenas, whose unused parts a `ulimit` would count.
+/// Makes the allocator map further memory in small arenas, because a `ulimit` also counts their
+/// unused parts. Large objects get their own mappings, which end with them. Small ones must stay in
+/// arenas, because free space in other mappings is hardly reused.
 pub fn map_sparingly() {
-    mimalloc::option_set(mimalloc::sys::mi_option_arena_reserve, 0);
+    // Both are in KiB.
+    mimalloc::option_set(mimalloc::sys::mi_option_arena_reserve, 32 << 10);
+    mimalloc::option_set(mimalloc::sys::mi_option_arena_max_object_size, 4 << 10);
 }
 
 /// Lets an idle process shrink. By itself, mimalloc returns free pages only while it is busy.

@@ -139,7 +139,7 @@ impl Gauge {
         let trace_bytes = if memory.warning().is_some() {
             TRACE_BYTES_MIN
         } else {
-            (memory.limit / 4).min((memory.limit - memory.used) / 3)
+            (memory.limit - memory.used) / 4
         };
         let [cache_percent, trace_bytes] =
             [cache_percent, trace_bytes].map(|share| usize::try_from(share).unwrap_or(usize::MAX));
