@@ -15,10 +15,7 @@ use praline_replica::api::ChainEvent;
 use praline_rpc::{Narration, TransactionReport};
 use serde_json::{Value, json};
 use std::{borrow::Cow, collections::BTreeMap, fmt::Write as _, sync::Arc};
-use tokio::{
-    sync::broadcast::{self, error::RecvError},
-    task::AbortHandle,
-};
+use tokio::sync::broadcast::{self, error::RecvError};
 
 /// Returns why a transaction failed, with anvil's text, by block and index.
 pub type FailureReasons =
@@ -60,7 +57,7 @@ pub async fn narrate(
 pub fn follow(
     mut narration: Narration,
     mut events: broadcast::Receiver<ChainEvent>,
-) -> AbortHandle {
+) -> BoxFuture<'static, ()> {
     let narrating = async move {
         loop {
             match events.recv().await {
@@ -71,7 +68,7 @@ pub fn follow(
             }
         }
     };
-    tokio::spawn(narrating).abort_handle()
+    Box::pin(narrating)
 }
 
 /// The node and the chain that a line is about.

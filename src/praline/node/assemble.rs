@@ -141,7 +141,8 @@ pub(super) async fn assemble(
         workers: workers(process.engine),
     };
     let starting = praline_native::start_consensus(opened, setup);
-    let started = within(process.engine, &group.unwrap_or(engine_tasks), starting).await;
+    let raft_tasks = group.as_ref().unwrap_or(&engine_tasks);
+    let started = within(process.engine, raft_tasks, starting).await;
     let started = started.map_err(|error| failed(error.into()))?;
     let members = replica_config(config, member);
     let on_change = Box::new(connection_updates(faults.clone(), net.clone()));
@@ -166,6 +167,7 @@ pub(super) async fn assemble(
         consensus,
         net,
         log: running.log,
+        write_tasks: group.unwrap_or_default(),
         flusher,
         events,
         shown_events,

@@ -7,7 +7,7 @@ use crate::{
 };
 use futures::future::BoxFuture;
 use praline_consensus::{Consensus, MembershipError, disk::DiskLog};
-use praline_net::{Net, Tokio};
+use praline_net::{Net, TaskGroup, Tokio};
 use praline_replica::{
     Replica,
     api::{Backend, ChainEvent},
@@ -40,6 +40,8 @@ pub struct Member {
     pub(super) consensus: Consensus<Tokio>,
     pub(super) net: Option<Net>,
     pub(super) log: Option<DiskLog<Tokio>>,
+    /// The group in which a single node writes. A member of a cluster has an empty one.
+    pub(super) write_tasks: TaskGroup,
     pub(super) flusher: Flusher,
     pub(super) events: broadcast::Sender<ChainEvent>,
     pub(super) shown_events: ShownEvents,

@@ -18,7 +18,7 @@ use crate::{
 };
 use futures::{
     FutureExt as _,
-    future::{BoxFuture, join_all},
+    future::{AbortHandle, BoxFuture, abortable, join_all},
     stream::{FuturesUnordered, StreamExt as _},
 };
 use praline_chain::{Chain, policy::Declaration};
@@ -37,7 +37,7 @@ use std::{
 };
 use tokio::{
     sync::{broadcast, mpsc, oneshot},
-    task::{AbortHandle, JoinHandle},
+    task::JoinHandle,
 };
 
 /// The time limit for a killed member to release its files, and the interval between attempts.
@@ -323,7 +323,10 @@ impl Nodes {
         if printer.format() != Format::Quiet
             && let Some(narration) = member.narration()
         {
-            self.observers.push(telemetry::follow(narration, events));
+            let (narrating, handle) = abortable(telemetry::follow(narration, events));
+            // A task of its own would wake another thread for each write.
+            member.write_tasks.spawn(narrating.map(drop).boxed());
+            self.observers.push(handle);
         }
         let (dumps, backend) = (self.dumps.clone(), member.backend().clone());
         let events = member.events();
@@ -333,7 +336,9 @@ impl Nodes {
                 dumps.warn_of_named_chains(&backend, events, &printer)
             )
         };
-        self.observers.push(tokio::spawn(dumping).abort_handle());
+        let (dumping, handle) = abortable(dumping);
+        tokio::spawn(dumping);
+        self.observers.push(handle);
     }
 
     fn add(&mut self, mut member: Member) {
