@@ -229,11 +229,11 @@ impl Applier {
         let entry = *chain.last_entry();
         let is_new = entry.index != self.shared.head().last_entry().index;
         let removals = removal_events(&chain, &answers, removed, removes_pruned);
-self.shared.set_head(chain, positions);
+        self.shared.set_head(chain, positions);
         drop(publishing);
         // Events are published first, so that a client that has its response finds them in its filters.
         let events = removals
-.chain(executable.into_iter().map(ChainEvent::Transaction))
+            .chain(executable.into_iter().map(ChainEvent::Transaction))
             .chain(changes.console_callers.into_iter().map(ChainEvent::Console))
             .chain(changes.blocks.into_iter().map(ChainEvent::Block))
             .chain(is_new.then_some(ChainEvent::Entry(entry)));
@@ -403,16 +403,28 @@ fn fatal(error: impl fmt::Display) -> ApplicationError {
 }
 
 /// Returns the events for the blocks that an entry has removed, which are `None` if too many.
-fn removal_events(chain: &Chain, answers: &[(praline_types::RequestId, Outcome)], removed: Option<Vec<Arc<BlockRecord>>>, removes_pruned: bool) -> impl Iterator<Item = ChainEvent> + use<> {
-// Of the entries that remove blocks, only a revert to a snapshot has this outcome.
-let hides_logs = chain.habits().reverts_silently && answers.iter().any(|(_, outcome)| *outcome == Outcome::Flag(true));
-let removed = match removed {
-Some(removed) if removed.is_empty() => None,
-Some(removed) if hides_logs => Some(ChainEvent::Removed(removed.iter().map(without_logs).collect())),
-Some(removed) => Some(ChainEvent::Removed(removed)),
-None => Some(ChainEvent::Replaced),
-};
-removed.into_iter().chain((removes_pruned && !hides_logs).then(|| ChainEvent::Removed(Vec::new())))
+fn removal_events(
+    chain: &Chain,
+    answers: &[(praline_types::RequestId, Outcome)],
+    removed: Option<Vec<Arc<BlockRecord>>>,
+    removes_pruned: bool,
+) -> impl Iterator<Item = ChainEvent> + use<> {
+    // Of the entries that remove blocks, only a revert to a snapshot has this outcome.
+    let hides_logs = chain.habits().reverts_silently
+        && answers
+            .iter()
+            .any(|(_, outcome)| *outcome == Outcome::Flag(true));
+    let removed = match removed {
+        Some(removed) if removed.is_empty() => None,
+        Some(removed) if hides_logs => Some(ChainEvent::Removed(
+            removed.iter().map(without_logs).collect(),
+        )),
+        Some(removed) => Some(ChainEvent::Removed(removed)),
+        None => Some(ChainEvent::Replaced),
+    };
+    removed
+        .into_iter()
+        .chain((removes_pruned && !hides_logs).then(|| ChainEvent::Removed(Vec::new())))
 }
 
 fn without_logs(block: &Arc<BlockRecord>) -> Arc<BlockRecord> {
