@@ -348,6 +348,17 @@ impl<'a> Rows<'a> {
     /// Marks the rows from a frame's last instruction up to the frame.
     pub(super) fn mark_failed(&mut self, place: Place, home: Place) {
         let mut index = self.current(self.certain(place));
+        // The optimizer lets a body revert in the code of its modifier.
+        if let Some((function, origin)) = &self.nodes[index].function
+            && self.nodes[index].is_modifier()
+            && !origin.is_plain
+            && let details = self.details.get(&self.details_key(index, function))
+            && details
+                .and_then(|details| details.run.as_ref()?.failed_statement)
+                .is_none()
+        {
+            index = self.nodes[index].parent;
+        }
         self.nodes[index].last_site = self.site.take();
         while index > home.node {
             self.nodes[index].has_failed = true;
