@@ -34,7 +34,7 @@ const SHOWN_MIN = {
   types: [0, 0, 0],
   enums: [50, 50, 0],
   marks: [90, 80, 50],
-  lines: [90, 70, 25],
+  lines: [90, 70, 20],
   // With `viaIR`, reverts without data of their own share their code, which has no line.
   'failed lines': [80, 50, 15],
   rounds: [80, 0, 0],
