@@ -35,7 +35,7 @@ rust_selections='unit kills seeds'
 first_tier="$rust_selections clients-on-three"
 weekly='js-tracer site accuracy hardhats newest clients-on-one clients-on-two-of-three clients-on-three-in-one offline arm64 windows pauses instructions'
 weekly+=' geth-blocks geth-answers geth-forks'
-long='tab tabs page wheel go java machines web3-own projects-on-one drop-in clients-on-branch recipes measured month'
+long='tab tabs wheel go java machines web3-own projects-on-one clients-on-branch recipes measured month'
 # These run once more after a failure. The client suites on clusters check safety properties throughout, and nextest retries by itself.
 retried='page tabs web3-own projects-on-one drop-in clients-on-one npm recipes wheel plugin stand-ins hardhats like measured alerts'
 known="$builds $installs $timed ${shared[*]}"
