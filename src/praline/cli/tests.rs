@@ -324,7 +324,10 @@ fn flags_of_ganache_have_the_meaning_of_ganache() {
         assert_eq!(format!("{theirs:?}"), format!("{ours:?}"));
         assert_ne!(format!("{ours:?}"), format!("{:?}", settings_of(&[])));
     }
-    // Options can be turned off, and other words stay as they are.
+}
+
+#[test]
+fn options_of_ganache_can_be_turned_off_and_other_words_stay() {
     let same = |words: &[&str]| format!("{:?}", settings_of(words));
     assert_eq!(
         same(&["--chain.vmErrorsOnRPCResponse", "false"]),
