@@ -229,6 +229,7 @@ impl Applier {
         let entry = *chain.last_entry();
         let is_new = entry.index != self.shared.head().last_entry().index;
         let removals = removal_events(&chain, &answers, removed, removes_pruned);
+        self.shared.head_index.store(at.index, Ordering::SeqCst);
         self.shared.set_head(chain, positions);
         drop(publishing);
         // Events are published first, so that a client that has its response finds them in its filters.

@@ -217,7 +217,7 @@ impl Backend for Replica {
             if shared.is_named && shared.outage().is_some() {
                 return Err(unavailable(&*self.0.log, shared, false).into());
             }
-            Ok(shared.head())
+            Ok(shared.announced_head().await)
         })
     }
 

@@ -104,6 +104,9 @@ pub(super) struct Shared {
     pub(super) clock: Option<Arc<SteadyClock>>,
     /// The last entry of a named chain that the main chain has passed on. Clients see it before the main chain does.
     pub(super) passed_on: AtomicU64,
+    /// The entry that the head includes, or is about to. It counts as applied only once its events
+    /// are published.
+    pub(super) head_index: AtomicU64,
     outage: Mutex<Option<String>>,
     /// Whether a fork, an import or a dump initializes the chain, so that interval mining is paused.
     is_initializing: AtomicBool,
@@ -169,6 +172,7 @@ impl Shared {
             is_deleted: AtomicBool::new(false),
             clock: None,
             passed_on: AtomicU64::new(0),
+            head_index: AtomicU64::new(0),
             outage: Mutex::default(),
             is_initializing: AtomicBool::new(false),
 
@@ -240,6 +244,17 @@ impl Shared {
     /// Returns the chain as applied here.
     pub(super) fn head(&self) -> Arc<Chain> {
         Arc::clone(&self.applied().chain)
+    }
+
+    /// Returns the head once its events are published, so that a client that has read a receipt
+    /// finds its logs in filters and subscriptions.
+    pub(super) async fn announced_head(&self) -> Arc<Chain> {
+        let head = self.head();
+        if let index @ 1.. = self.head_index.load(Ordering::SeqCst) {
+            // A chain that has stopped publishes nothing more.
+            let _ = self.applied.wait(index).await;
+        }
+        head
     }
 
     fn applied(&self) -> RwLockReadGuard<'_, Applied> {

@@ -72,3 +72,37 @@ async fn a_retry_whose_outcome_was_dropped_does_not_happen_again() {
     new.await.unwrap();
     assert_eq!(received(&cluster, 3), U256::from(3));
 }
+
+/// The lease lets a read pass as if it had begun just before the block was committed.
+#[tokio::test]
+async fn a_read_does_not_see_a_block_before_its_event_is_published() {
+    use futures::FutureExt as _;
+    use std::sync::{OnceLock, Weak};
+
+    fn height_without_waiting(cluster: &TestCluster) -> Option<u64> {
+        cluster.lease(&[0, 0]);
+        let chain = cluster.node(1).read().now_or_never()?;
+        Some(chain.unwrap().head().header.number)
+    }
+
+    let during_event = Arc::new(OnceLock::new());
+    let cluster = Arc::new_cyclic(|cluster: &Weak<TestCluster>| {
+        let (cluster, seen) = (cluster.clone(), Arc::clone(&during_event));
+        TestCluster::with_sink(&spec(Hardfork::LATEST), 60_000, move |node, event| {
+            if let (1, ChainEvent::Block(_)) = (node, event) {
+                seen.get_or_init(|| height_without_waiting(&cluster.upgrade().unwrap()));
+            }
+        })
+    });
+    let cheat = Write::Cheat(Cheat::IncreaseTime { seconds: 1 });
+    cluster.node(1).write(cheat).await.unwrap();
+    assert_eq!(height_without_waiting(&cluster), Some(0));
+    let mine = Write::Mine {
+        count: 1,
+        interval_seconds: None,
+        timestamp: None,
+    };
+    cluster.node(1).write(mine).await.unwrap();
+    assert_eq!(during_event.get(), Some(&None));
+    assert_eq!(height_without_waiting(&cluster), Some(1));
+}
