@@ -81,6 +81,7 @@ impl Endpoint {
         let mut waiting = jsonrpc::in_turn(requests, &self.context.node.limits).peekable();
         while let Some(first) = waiting.next() {
             let concurrency = self.concurrency(first.as_ref().ok(), caller);
+            reply.is_of_write |= concurrency != Concurrency::Reads;
             if concurrency == Concurrency::AccountCheats && self.context.node.host.uptime() <= end {
                 let others = std::iter::from_fn(|| {
                     waiting

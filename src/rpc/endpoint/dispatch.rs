@@ -62,8 +62,13 @@ impl Endpoint {
             Err(error) => Some(Reply::to_call("null", self.refusal(error))),
             Ok(Message::Single(request)) => {
                 let memory = ResponseMemory::new(budget, usize::MAX);
+                let is_of_write = (request.iter())
+                    .filter_map(|request| self.methods.get(&*request.method))
+                    .any(|method| method.concurrency != Concurrency::Reads);
                 let (id, payload) = self.dispatch_one(request, caller, &memory).await?;
-                Some(Reply::to_call(id, payload).holding(memory))
+                let mut reply = Reply::to_call(id, payload);
+                reply.is_of_write = is_of_write;
+                Some(reply.holding(memory))
             }
             Ok(Message::Batch(requests)) => self.dispatch_batch(requests, caller).await,
         }

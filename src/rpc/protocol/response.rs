@@ -149,6 +149,8 @@ impl ResponsePayload {
 pub(crate) struct Reply {
     /// The HTTP status for a single call, if it is not 200.
     pub(crate) status: Option<u16>,
+    /// Whether the message had a call that may write, so that its events may follow this response.
+    pub(crate) is_of_write: bool,
     pieces: Vec<Vec<u8>>,
     counted: Option<Reservation>,
 }

@@ -76,6 +76,10 @@ impl<'a> Notifier<'a> {
             let event = events.next().await;
             notified = self.notify(to, events, event).await;
         }
+        // A read may have seen the held block, and a client that has a receipt expects its events.
+        if notified.is_ok() && !reply.is_of_write {
+            notified = self.send_held(to, events).await;
+        }
         events.while_sending(to.send(reply)).await?;
         notified?;
         self.send_held(to, events).await

@@ -319,3 +319,34 @@ async fn a_local_program_need_not_answer_pings() {
     }
     assert_eq!(socket.call("eth_blockNumber", json!([])).await, "0x0");
 }
+
+/// ganache sends the event of a block after the response to its write, but not after a later read.
+#[tokio::test]
+async fn an_event_precedes_every_read_that_has_seen_its_block() {
+    const BLOCKS: u64 = 100;
+    let servers = Servers::configured(|config, _| config.like = Some(crate::Like::Ganache)).await;
+    let mut socket = Socket::open(&servers, 2).await;
+    socket.call("eth_subscribe", json!(["newHeads"])).await;
+    let mining = async {
+        for _ in 0..BLOCKS {
+            servers.call(1, "evm_mine", json!([])).await;
+        }
+    };
+    let polling = async {
+        let request = json!({"jsonrpc": "2.0", "id": 1, "method": "eth_blockNumber"});
+        for _ in 0..8 {
+            socket.send(request.clone()).await;
+        }
+        let mut events = 0;
+        while events < BLOCKS {
+            let message = socket.next().await;
+            let Some(height) = message["result"].as_str() else {
+                events += 1;
+                continue;
+            };
+            assert!(u64::from_str_radix(&height[2..], 16).unwrap() <= events);
+            socket.send(request.clone()).await;
+        }
+    };
+    tokio::join!(mining, polling);
+}
