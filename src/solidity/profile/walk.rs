@@ -20,6 +20,7 @@ use std::{ptr, slice};
 
 const JUMP: u8 = 0x56;
 const JUMPI: u8 = 0x57;
+const JUMPDEST: u8 = 0x5b;
 const DUP1: u8 = 0x80;
 const DUP16: u8 = 0x8f;
 const SWAP1: u8 = 0x90;
@@ -136,6 +137,7 @@ impl<'p, 'a> Walk<'p, 'a> {
                     self.top = caller;
                 }
             }
+            None if step.opcode == JUMPDEST && self.falls_into_function(pc) => self.enter_unnamed(),
             None => {}
         }
         if let Some(span) = span.filter(|_| !program.map.is_from_ir) {
@@ -160,7 +162,7 @@ impl<'p, 'a> Walk<'p, 'a> {
         };
         if !(may_enter_body && top.name == Some(name)) {
             if !self.program.is_confirmed(call, callee) {
-                return;
+                return self.enter_unnamed();
             }
             if is_modifier(callee) {
                 active.modifier = Some((function, tree.enter_function(top.home, callee)));
@@ -170,6 +172,27 @@ impl<'p, 'a> Walk<'p, 'a> {
             }
         }
         self.callers.push(std::mem::replace(&mut self.top, active));
+    }
+
+    /// Returns whether another function begins right behind the running one's call of it, where the
+    /// optimizer has removed the jump.
+    fn falls_into_function(&self, pc: u32) -> bool {
+        let Some(callee) = self.program.map.span(pc).filter(|span| span.is_whole()) else {
+            return false;
+        };
+        let calls_it = |own: &Span<'a>| {
+            !own.is_in(callee.function) && own.function.mentions.contains(&callee.function.name)
+        };
+        let is_jumped_to = self.stretch.1.is_some_and(|target| callee.is_in(target));
+        !is_modifier(callee) && !is_jumped_to && self.top.code.iter().any(calls_it)
+    }
+
+    /// Begins a function that gets no node, so that its modifiers do not pass for its caller's.
+    fn enter_unnamed(&mut self) {
+        if !self.program.map.is_from_ir && (1..ACTIVE_MAX).contains(&self.callers.len()) {
+            let active = Active::new(self.steps, self.top.name, &[], self.top.place());
+            self.callers.push(std::mem::replace(&mut self.top, active));
+        }
     }
 
     /// Moves between a function and its modifiers.
