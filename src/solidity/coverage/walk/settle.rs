@@ -191,6 +191,30 @@ impl Walk<'_> {
         Some(weight)
     }
 
+    /// Returns a step whose call has left no trace, if none of the pass's own instructions has
+    /// followed. It may have failed in the code of an identical function, which a later step calls.
+    fn call_of_possible_twin(&self, index: usize, route: &Route) -> Option<usize> {
+        let (pass, program) = (&self.passes[index], self.program);
+        let last_seen = pass.seen.iter().rposition(|seen| *seen == Seen::Yes);
+        let kinds = |unit: usize| program.steps_of(unit).map(|(_, step)| step.kind);
+        let is_like_a_later_callee = |step: usize, unit: usize| {
+            let later = pass.made.iter().filter(|(at, _)| *at > step);
+            later
+                .flat_map(|(at, call)| &program.steps[*at].calls[*call].units)
+                .any(|other| !program.is_reason(*other) && kinds(*other).eq(kinds(unit)))
+        };
+        let steps = route.steps.iter().map(|(step, _)| *step);
+        steps
+            .filter(|step| Some(step - pass.unit) >= last_seen)
+            .filter(|step| pass.made.iter().all(|(at, _)| at != step))
+            .filter(|step| {
+                program.steps[*step]
+                    .callees()
+                    .any(|unit| is_like_a_later_callee(*step, unit))
+            })
+            .min()
+    }
+
     fn settle(&mut self, index: usize, end: End) -> bool {
         let pass = &self.passes[index];
         let (unit, caller) = (pass.unit, pass.caller);
@@ -204,9 +228,14 @@ impl Walk<'_> {
         };
         let mut unseen = Vec::new();
         self.unseen(&route, &pass.made, end, &mut unseen);
+        let doubted = (self.listener.is_some() && matches!(end, End::Stopped | End::Waiting))
+            .then(|| self.call_of_possible_twin(index, &route))
+            .flatten();
         if let Some(listener) = &mut self.listener {
             let certain = route.steps.iter().filter(|(step, is_on_all)| {
-                *is_on_all && self.allowed.is_none_or(|allowed| allowed.contains(step))
+                *is_on_all
+                    && doubted.is_none_or(|doubted| *step <= doubted)
+                    && self.allowed.is_none_or(|allowed| allowed.contains(step))
             });
             listener(EndedPass {
                 id: pass.id,
