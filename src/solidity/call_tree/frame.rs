@@ -196,8 +196,9 @@ impl<'c, 'a> Reader<'c, 'a> {
     }
 
     fn end(&self, call: OpenCall<'a>, exit: Option<(Word, &[Word])>, rows: &mut Rows<'a>) {
-        if let Subject::Function(row) = rows.subject(call.row) {
-            call.end(self.code, exit, &self.memory, row);
+        let node = &mut rows.nodes[call.row];
+        if let Subject::Function(row) = &mut node.subject {
+            call.end(self.code, exit, &self.memory, &node.twins, row);
         }
     }
 

@@ -199,8 +199,6 @@ impl<'a> KnownCode<'a> {
         };
         let twins = possible.iter().filter(|other| {
             !self.present.contains(&ptr::from_ref(other.function))
-                && (other.contract(), &other.function.name)
-                    != (callee.contract(), &callee.function.name)
                 && self.may_stand_for(callee, other)
                 && lasting_parts(callee) == lasting_parts(other)
                 && caller

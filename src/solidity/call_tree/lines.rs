@@ -97,13 +97,19 @@ fn can_cause(span: &Span<'_>, subject: &Subject<'_>) -> bool {
     }
 }
 
+/// Returns whether a twin has the contract and the name of a row's function. The row then keeps
+/// that name, but its source could be either one.
+fn is_overload(node: &Node<'_>, twin: &Span<'_>) -> bool {
+    matches!(&node.subject, Subject::Function(call) if call.name == twin.function.name && call.contract == twin.contract())
+}
+
 /// Returns a row's subject, which names all twins if the caller's source does not tell them apart.
 fn with_twins<'a>(node: &Node<'a>, has_line: bool) -> (Subject<'a>, bool) {
     let mut subject = node.subject.clone();
     let twins = node
         .twins
         .iter()
-        .filter(|(_, is_alike)| *is_alike || !has_line);
+        .filter(|(twin, is_alike)| (*is_alike || !has_line) && !is_overload(node, twin));
     let mut names: Vec<_> = twins
         .map(|(twin, _)| (twin.contract(), twin.function.name.as_str()))
         .collect();
@@ -129,14 +135,21 @@ pub(super) fn into_tree(mut rows: Rows<'_>) -> CallTree<'_> {
             .is_some_and(|caller| caller.mapped_offset_of(node).is_some());
         let site = caller.and_then(|caller| Some((caller.offset_of(node)?, caller)));
         let (subject, is_certain) = with_twins(node, is_mapped);
+        let knows_source =
+            is_certain && !node.twins.iter().any(|(twin, _)| is_overload(node, twin));
         let (site, own) = (
             site.filter(|_| is_certain),
-            Execution::of(&rows, index).filter(|_| is_certain),
+            Execution::of(&rows, index).filter(|_| knows_source),
         );
         let children = node.children.iter().rev();
-        waiting.extend(
-            children.map(|child| (*child, depth + 1, is_undone || node.has_failed, is_certain)),
-        );
+        waiting.extend(children.map(|child| {
+            (
+                *child,
+                depth + 1,
+                is_undone || node.has_failed,
+                knows_source,
+            )
+        }));
         listed.push(Row {
             depth,
             subject,

@@ -67,6 +67,7 @@ impl<'a> OpenCall<'a> {
         code: &KnownCode<'a>,
         exit: Option<(Word, &[Word])>,
         memory: &Memory<'_>,
+        twins: &[(Span<'a>, bool)],
         call: &mut InternalCall<'a>,
     ) {
         let address = self.address;
@@ -89,9 +90,29 @@ impl<'a> OpenCall<'a> {
                 doubt_all(&mut call.results, Doubt::Reshaped);
             }
         }
+        for (twin, _) in twins
+            .iter()
+            .filter(|(twin, _)| twin.function.name == call.name)
+        {
+            let signature = code.signature(twin);
+            keep_common(
+                &mut call.arguments,
+                &slots(&signature.parameters, &[], memory),
+            );
+            keep_common(&mut call.results, &slots(&signature.results, &[], memory));
+        }
         if let Some(doubt) = self.doubt.or((!is_confirmed).then_some(Doubt::Reshaped)) {
             doubt_all(&mut call.arguments, doubt);
             doubt_all(&mut call.results, doubt);
+        }
+    }
+}
+
+/// Removes the values that a twin declares with another name or type.
+fn keep_common(own: &mut [Slot<'_>], of_twin: &[Slot<'_>]) {
+    for (own, other) in own.iter_mut().zip(of_twin) {
+        if own.value.is_ok() && (own.name, own.kind) != (other.name, other.kind) {
+            own.value = Err(Doubt::Merged);
         }
     }
 }

@@ -190,10 +190,6 @@ impl<'a> Rows<'a> {
         self.entered.take()
     }
 
-    pub(super) fn subject(&mut self, row: usize) -> &mut Subject<'a> {
-        &mut self.nodes[row].subject
-    }
-
     fn current(&self, place: Place) -> usize {
         self.nodes[place.node].sequel.unwrap_or(place.node)
     }

@@ -127,3 +127,38 @@ contract Fees {
         return (amount * 3000) / 997;
     }
 }
+
+contract Overloads {
+    uint256 earned;
+
+    function ofNumber(uint16 amount) external {
+        earned = fee(uint256(amount));
+    }
+
+    function ofWord(uint16 amount) external {
+        earned += fee(bytes32(uint256(amount)));
+    }
+
+    function fee(uint256 amount) internal pure returns (uint256) {
+        return (amount * 3000) / 997;
+    }
+
+    function fee(bytes32 amount) internal pure returns (uint256) {
+        return (uint256(amount) * 3000) / 997;
+    }
+}
+
+contract Limits {
+    function charge(uint8 amount) external pure returns (uint256 left) {
+        left = afterFee(amount);
+        left = afterTax(left);
+    }
+
+    function afterTax(uint256 amount) internal pure returns (uint256) {
+        return amount - 2;
+    }
+
+    function afterFee(uint256 amount) internal pure returns (uint256) {
+        return amount - 2;
+    }
+}
