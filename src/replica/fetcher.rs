@@ -173,18 +173,10 @@ impl Fetcher {
         if keys.is_empty() {
             return Ok(Facts::default());
         }
-        match self.query(at, UpstreamQuery::Facts(at, keys)).await {
-            Ok(UpstreamResponse::Facts(facts)) => Ok(facts),
-            Ok(_) => Err(unexpected_response()),
-            Err(error @ UpstreamError::NoUrl) if !self.reaches_all() => Err(UpstreamError::Failed(
-                format!("a member that may have a URL is down, and apart from it, {error}"),
-            )),
-            Err(error) => Err(error),
+        match self.query(at, UpstreamQuery::Facts(at, keys)).await? {
+            UpstreamResponse::Facts(facts) => Ok(facts),
+            _ => Err(unexpected_response()),
         }
-    }
-
-    fn reaches_all(&self) -> bool {
-        self.others().len() + 1 >= self.log.status().membership.members.len()
     }
 
     /// Returns the present fork with all its facts, if an offline cluster can serve `target` with
@@ -194,7 +186,7 @@ impl Fetcher {
             .shared
             .head()
             .fork_record()
-            .filter(|_| self.reaches_all() && target.url.is_none())?;
+            .filter(|_| target.url.is_none())?;
         let point = record.base.point();
         let is_same = |block: &str| {
             block.parse() == Ok(point.hash) || block.parse() == Ok(U64::from(point.number))

@@ -43,7 +43,9 @@ impl Fetcher {
         let at = at.into();
         let last_server = at.and_then(|at| self.last_server.of(at));
         let own = self.own().map(|_| self.log.id());
-        let mut members: Vec<MemberId> = own.into_iter().chain(self.others()).collect();
+        let others = self.others();
+        let mut responding = others.len() + 1;
+        let mut members: Vec<MemberId> = own.into_iter().chain(others).collect();
         // The own URL may lead to another network, which a new fork is then meant to take.
         if !matches!(query, UpstreamQuery::Base(..)) {
             members.sort_by_key(|id| Some(*id) != last_server);
@@ -61,8 +63,12 @@ impl Fetcher {
                 pending().boxed()
             };
             let (id, result) = match select(running.next(), hedge).await {
-                Either::Left((Some(finished), _)) => finished,
-                Either::Left((None, _)) => return Err(refusal.unwrap_or(failure)),
+                Either::Left((Some((id, Some(result))), _)) => (id, result),
+                Either::Left((Some((_, None)), _)) => {
+                    responding -= 1;
+                    continue;
+                }
+                Either::Left((None, _)) => break,
                 Either::Right(_) => continue,
             };
             match result {
@@ -83,28 +89,37 @@ impl Fetcher {
                 }
             }
         }
+
+        // Only if all have responded is the fork offline, so that a reset may stay at its block.
+        let may_be_online = responding < self.log.status().membership.members.len()
+            && matches!(query, UpstreamQuery::Base(..) | UpstreamQuery::Facts(..));
+        Err(match refusal.unwrap_or(failure) {
+            error @ UpstreamError::NoUrl if may_be_online => UpstreamError::Failed(format!(
+                "a member that may have a URL is down, and apart from it, {error}"
+            )),
+            error => error,
+        })
     }
 
-    /// Sends a query to one member. One that does not respond counts as having no URL.
+    /// Sends a query to one member. Returns `None` if that does not respond.
     async fn ask(
         &self,
         id: MemberId,
         query: &UpstreamQuery,
-    ) -> Result<UpstreamResponse, UpstreamError> {
+    ) -> Option<Result<UpstreamResponse, UpstreamError>> {
         if id == self.log.id() {
-            return match query.clone() {
+            return Some(match query.clone() {
                 UpstreamQuery::Base(_, block) => self.own_base(block).await,
                 query => self.serve(query).await,
-            };
+            });
         }
-        let request = message::encode(&message::Request::Upstream(query.clone()));
-        let request = request.map_err(|error| UpstreamError::Failed(error.to_string()))?;
-        let response = self.log.call(id, request, MEMBER_LIMIT).await;
-        match response.map(|response| message::decode_with(&response)) {
-            Ok(Ok((message::Response::Upstream(result), data))) => {
+        let request = message::encode(&message::Request::Upstream(query.clone())).ok()?;
+        let response = self.log.call(id, request, MEMBER_LIMIT).await.ok()?;
+        Some(match message::decode_with(&response) {
+            Ok((message::Response::Upstream(result), data)) => {
                 result.map_err(|error| error.with_data(data))
             }
             _ => Err(UpstreamError::NoUrl),
-        }
+        })
     }
 }

@@ -178,3 +178,28 @@ async fn a_replay_that_cannot_read_the_network_does_not_deny_the_fork() {
         "{reason}"
     );
 }
+
+#[tokio::test]
+async fn a_fork_is_not_taken_for_offline_if_the_member_with_the_url_does_not_respond() {
+    let cluster = cluster();
+    cluster.set_membership(Membership {
+        members: (1..=3).map(|id| (id, Member::default())).collect(),
+        ..Membership::default()
+    });
+    cluster
+        .node(2)
+        .set_upstream(Arc::new(EmptyNetwork::default()));
+    cluster.node(2).fork(ForkTarget::default()).await.unwrap();
+    cluster.disconnect(true);
+    let before = cluster.entries();
+    let error = cluster
+        .node(1)
+        .fork(ForkTarget::default())
+        .await
+        .unwrap_err();
+    assert!(
+        error.to_string().contains("may have a URL is down"),
+        "{error}"
+    );
+    assert_eq!(cluster.entries(), before);
+}
