@@ -185,7 +185,13 @@ impl Upstream for SimUpstream {
         _: String,
         _: String,
     ) -> BoxFuture<'_, Result<String, UpstreamError>> {
-        async { Err(UpstreamError::NoUrl) }.boxed()
+        // The only call asks for the chain id, before a member finds a block for another one.
+        async {
+            request()
+                .await
+                .map(|()| format!("\"{:#x}\"", base().chain_id))
+        }
+        .boxed()
     }
 }
 
