@@ -40,6 +40,8 @@ pub(super) struct Route {
     /// Whether any leaves the function, and whether any does not.
     pub(super) can_return: bool,
     pub(super) can_stay: bool,
+    /// Whether any goes on to another iteration.
+    pub(super) can_repeat: bool,
 }
 
 impl Route {
@@ -105,6 +107,7 @@ impl Route {
                     route.can_leave = true;
                     route.can_return |= next == RETURN;
                     route.can_stay |= next != RETURN;
+                    route.can_repeat |= next == AGAIN;
                 }
             }
         }

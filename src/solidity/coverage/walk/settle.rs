@@ -228,13 +228,19 @@ impl Walk<'_> {
         };
         let mut unseen = Vec::new();
         self.unseen(&route, &pass.made, end, &mut unseen);
-        let doubted = (self.listener.is_some() && matches!(end, End::Stopped | End::Waiting))
-            .then(|| self.call_of_possible_twin(index, &route))
-            .flatten();
+        let last_certain = self.listener.as_ref().and_then(|_| match end {
+            End::Stopped | End::Waiting => self.call_of_possible_twin(index, &route),
+            // The IR pipeline moves what does not change in front of a loop, where it runs without
+            // any iteration. So only a return to the loop's start confirms one.
+            End::Last | End::Left if route.can_repeat && self.marks.build == Build::Ir => {
+                Some(unit)
+            }
+            _ => None,
+        });
         if let Some(listener) = &mut self.listener {
             let certain = route.steps.iter().filter(|(step, is_on_all)| {
                 *is_on_all
-                    && doubted.is_none_or(|doubted| *step <= doubted)
+                    && last_certain.is_none_or(|last_certain| *step <= last_certain)
                     && self.allowed.is_none_or(|allowed| allowed.contains(step))
             });
             listener(EndedPass {
