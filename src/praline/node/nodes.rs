@@ -208,10 +208,10 @@ pub(crate) struct Nodes {
     kills: FuturesUnordered<BoxFuture<'static, String>>,
     failures: FuturesUnordered<BoxFuture<'static, (String, String)>>,
     starting: FuturesUnordered<BoxFuture<'static, Restarted>>,
-    /// Requests to restart members whose kill has not taken effect yet.
-    early: HashMap<String, Done>,
-    /// Resolve with the names of those members after [`KILL_LIMIT`].
-    early_limits: FuturesUnordered<BoxFuture<'static, String>>,
+    /// Requests to restart members whose kill has not taken effect yet, with their deadlines.
+    early: HashMap<String, (Done, tokio::time::Instant)>,
+    /// Resolve at those deadlines, even if the request has been served by then.
+    early_limits: FuturesUnordered<tokio::time::Sleep>,
     /// The tasks that print and dump the chain of the first member.
     observers: Vec<AbortHandle>,
     /// The events of the first member until it is observed. Clients can write before the banner is printed.
@@ -380,8 +380,9 @@ impl Nodes {
                     }
                     Request::Restart(name, done) => self.restart(name, done),
                 },
-                Some(name) = self.early_limits.next() => {
-                    if let Some(done) = self.early.remove(&name) {
+                Some(()) = self.early_limits.next() => {
+                    let now = tokio::time::Instant::now();
+                    for (name, (done, _)) in self.early.extract_if(|_, (_, end)| *end <= now) {
                         // The client may have disconnected.
                         let _ = done.send(Err(format!("{name} was not killed, so it cannot be restarted")));
                     }
@@ -428,7 +429,7 @@ impl Nodes {
             backend.map(|backend| Dumped::of(&backend))
         };
         self.killed.insert(name.to_owned(), tokio::spawn(ending));
-        if let Some(done) = self.early.remove(name) {
+        if let Some((done, _)) = self.early.remove(name) {
             self.restart(name.to_owned(), done);
         }
         has_run
@@ -437,9 +438,9 @@ impl Nodes {
     fn restart(&mut self, name: String, done: Done) {
         let Some(ended) = self.killed.remove(&name) else {
             // `cluster_kill` responds before it takes effect.
-            self.early.insert(name.clone(), done);
-            let limit = tokio::time::sleep(KILL_LIMIT).map(|()| name);
-            return self.early_limits.push(limit.boxed());
+            let limit = tokio::time::sleep(KILL_LIMIT);
+            self.early.insert(name, (done, limit.deadline()));
+            return self.early_limits.push(limit);
         };
         let (shared, requests) = (Arc::clone(&self.shared), self.requests());
         self.starting.push(Box::pin(async move {

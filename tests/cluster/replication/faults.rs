@@ -338,6 +338,24 @@ async fn restarts(storage: &[&str]) {
     assert!(program.ended().await.status.success());
 }
 
+/// A restart waits a second for its kill. The end of that wait must not fail a later restart.
+#[tokio::test]
+async fn a_member_can_be_killed_and_restarted_again_and_again() {
+    let dir = tempfile::tempdir().unwrap();
+    let first = free_ports(3);
+    let port = first.to_string();
+    let args = ["--nodes", "3", "--allow-faults", "--port", &port];
+    let mut program = Program::start(dir.path(), args);
+    program.until_printed("Listening on ", 3).await;
+    let address = SocketAddr::from(([127, 0, 0, 1], first));
+    let mut node = Connection::open(address).await.unwrap();
+    for _ in 0..20 {
+        node.call("cluster_kill", json!(["node3"])).await.unwrap();
+        let report = node.call("cluster_restart", json!(["node3"])).await;
+        assert_eq!(report.unwrap()["applied"], json!(["node3"]));
+    }
+}
+
 #[tokio::test]
 async fn a_killed_member_of_one_process_comes_back() {
     restarts(&[]).await;
