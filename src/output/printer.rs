@@ -37,6 +37,9 @@ const BATCH_BYTES_MAX: usize = 64 * 1024;
 /// The time for which routine lines gather after a write, so that each does not wake the thread.
 const GATHER_TIME: Duration = Duration::from_millis(20);
 
+/// The number of lines that end the gathering, so that a burst does not fill the queue meanwhile.
+const GATHERED_LINES_MAX: u64 = 512;
+
 /// Selects the form of the output.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Format {
@@ -83,7 +86,10 @@ pub struct Printer {
     writer: Option<thread::Thread>,
     lines: ByteBudget,
     bytes: ByteBudget,
+    sent: Arc<AtomicU64>,
     dropped: Arc<AtomicU64>,
+    /// How many of the dropped lines a warning has named.
+    reported: Arc<AtomicU64>,
     /// Whether only the file receives lines.
     is_muted: bool,
 }
@@ -147,7 +153,9 @@ impl Printer {
             writer: writer.ok().map(|writer| writer.thread().clone()),
             lines: ByteBudget::new(QUEUE_LINES_MAX),
             bytes: ByteBudget::new(QUEUE_BYTES_MAX),
+            sent: Arc::default(),
             dropped,
+            reported: Arc::default(),
             is_muted: false,
         }
     }
@@ -200,12 +208,36 @@ impl Printer {
     }
 
     fn send(&self, text: String, job: impl FnOnce(Text) -> Job) {
+        self.warn_of_gap();
+        if self
+            .sent
+            .fetch_add(1, Ordering::Relaxed)
+            .is_multiple_of(GATHERED_LINES_MAX)
+        {
+            self.hurry();
+        }
         let text = printable(text);
         if let Some(room) = self.lines.reserve(1).zip(self.bytes.reserve(text.len())) {
             // Without the thread there is no output.
             let _ = self.queue.send(job(Text { text, _room: room }));
         } else {
             self.dropped.fetch_add(1, Ordering::Relaxed);
+        }
+    }
+
+    /// Reports dropped lines once the reader has caught up.
+    fn warn_of_gap(&self) {
+        let dropped = self.dropped_lines();
+        let is_half_empty = |budget: &ByteBudget| budget.reserve(budget.limit() / 2).is_some();
+        if dropped > self.reported.load(Ordering::Relaxed)
+            && is_half_empty(&self.lines)
+            && is_half_empty(&self.bytes)
+            && let count @ 1.. =
+                dropped.saturating_sub(self.reported.fetch_max(dropped, Ordering::Relaxed))
+        {
+            self.warning(&format!(
+                "the output was not read in time, so {count} of its messages had to be left out"
+            ));
         }
     }
 
@@ -260,6 +292,7 @@ impl Printer {
 
     /// Waits until all earlier lines are written, or until `limit`.
     pub fn flush(&self, limit: Duration) {
+        self.warn_of_gap();
         let (done, written) = channel();
         let has_room = self.lines.reserve(1).is_some();
         if has_room && self.queue.send(Job::Flush(done)).is_ok() {

@@ -308,6 +308,20 @@ fn a_reader_that_has_stopped_costs_lines_and_nothing_else() {
 }
 
 #[test]
+fn dropped_output_gets_one_warning() {
+    let stderr = Memory::default();
+    let printer = Printer::with_outputs(Format::Text, Style::default(), io::sink(), stderr.clone());
+    for text in ["x".repeat(17 << 20), "y".to_owned(), "z".to_owned()] {
+        printer.text(text);
+    }
+    printer.flush(Duration::from_mins(1));
+    assert_eq!(
+        stderr.text(),
+        "Warning: the output was not read in time, so 1 of its messages had to be left out\n"
+    );
+}
+
+#[test]
 fn colour_follows_the_flag_then_no_color_then_the_terminal() {
     let set = Some(OsStr::new("1"));
     for (choice, no_color, is_terminal, expected) in [
