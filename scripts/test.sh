@@ -126,7 +126,7 @@ perform() {
     alerts)
         node -e "import('./tests/clients/lib/runner.mjs').then(({ runFolder }) => runFolder('tests/clients/machines', 'alerts')).then(process.exit)"
         ;;
-    offline) node tests/clients/offline.mjs ;;
+    offline) node tests/clients/offline.mjs && echo "offline 1 0 0" >>"$counts" ;;
     machines) node tests/clients/machines/run.mjs ;;
     page) node tests/clients/page/run.mjs ;;
     tabs) scripts/browser.sh --test ;;
