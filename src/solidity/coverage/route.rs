@@ -31,6 +31,7 @@ pub(super) enum End {
 
 /// The heaviest ways through a unit.
 #[derive(Debug, Default)]
+#[allow(clippy::struct_excessive_bools)] // independent facts about several ways
 pub(super) struct Route {
     /// The steps on any of them, in order, each with whether it is on all.
     pub(super) steps: Vec<(usize, bool)>,
