@@ -5,6 +5,7 @@
 //! beyond it are dropped and counted, and write errors are ignored. A file may get the same lines, each with its time.
 
 use super::{
+    burst::{Burst, GATHER_TIME},
     clean::printable,
     folding::Folding,
     log_file::LogFile,
@@ -22,7 +23,7 @@ use std::{
         mpsc::{Receiver, Sender, channel},
     },
     thread,
-    time::{Duration, SystemTime, UNIX_EPOCH},
+    time::{Duration, Instant, SystemTime, UNIX_EPOCH},
 };
 
 /// The capacity of the queue in lines; the rest are dropped.
@@ -33,9 +34,6 @@ const QUEUE_BYTES_MAX: usize = 16 * 1024 * 1024;
 
 /// The size of one write.
 const BATCH_BYTES_MAX: usize = 64 * 1024;
-
-/// The time for which routine lines gather after a write, so that each does not wake the thread.
-const GATHER_TIME: Duration = Duration::from_millis(20);
 
 /// The number of lines that end the gathering, so that a burst does not fill the queue meanwhile.
 const GATHERED_LINES_MAX: u64 = 512;
@@ -181,7 +179,7 @@ impl Printer {
         self.hurry();
     }
 
-    /// Prints a text for which no reader waits, within [`GATHER_TIME`].
+    /// Prints a text that may wait for [`GATHER_TIME`] during a long burst.
     pub(super) fn routine(&self, text: String) {
         self.send(text, |text| Job::Line(Target::Stdout, text));
     }
@@ -312,7 +310,9 @@ fn write_all(
 ) {
     let mut batch = Vec::with_capacity(BATCH_BYTES_MAX);
     let (mut folding, mut last_failure) = (Folding::new(style), None);
+    let (mut burst, mut idle_since) = (Burst::default(), Instant::now());
     while let Ok(first) = jobs.recv() {
+        let should_gather = burst.count_write(idle_since.elapsed());
         let mut next = Some(first);
         while let Some(job) = next.take() {
             if let (Some(file), Job::Line(_, line) | Job::Request(line) | Job::Failure(line, _)) =
@@ -355,9 +355,10 @@ fn write_all(
         }
         let has_more = batch.len() >= BATCH_BYTES_MAX;
         put(&mut stdout, &mut batch);
-        if !has_more {
+        if should_gather && !has_more {
             thread::park_timeout(GATHER_TIME);
         }
+        idle_since = Instant::now();
     }
 }
 
