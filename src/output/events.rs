@@ -12,7 +12,7 @@ use super::{
 use futures::future::BoxFuture;
 use praline_chain::block::BlockRecord;
 use praline_replica::api::ChainEvent;
-use praline_rpc::{Narration, TransactionReport};
+use praline_rpc::TransactionReport;
 use serde_json::{Value, json};
 use std::{borrow::Cow, collections::BTreeMap, fmt::Write as _, sync::Arc};
 use tokio::sync::broadcast::{self, error::RecvError};
@@ -49,26 +49,6 @@ pub async fn narrate(
             Err(RecvError::Closed) => return,
         }
     }
-}
-
-/// Prints the events of a node's main chain with the names that it knows, until it stops.
-#[doc(hidden)]
-#[inline(never)] // This compiles the task here instead of in the caller.
-pub fn follow(
-    mut narration: Narration,
-    mut events: broadcast::Receiver<ChainEvent>,
-) -> BoxFuture<'static, ()> {
-    let narrating = async move {
-        loop {
-            match events.recv().await {
-                Ok(event) => narration.event(event).await,
-                // Missed events are not printed.
-                Err(RecvError::Lagged(_)) => {}
-                Err(RecvError::Closed) => return,
-            }
-        }
-    };
-    Box::pin(narrating)
 }
 
 /// The node and the chain that a line is about.

@@ -7,6 +7,7 @@ mod burst;
 mod clean;
 mod events;
 mod folding;
+mod following;
 mod log_file;
 mod printer;
 mod private_file;
@@ -14,7 +15,8 @@ mod style;
 mod time;
 
 pub use clean::LINE_AGAIN;
-pub use events::{FailureReasons, Origin, follow, narrate};
+pub use events::{FailureReasons, Origin, narrate};
+pub use following::Following;
 pub use printer::{Format, Printer, Target};
 pub use private_file::{append_private, create_private, open_private};
 pub use style::{ColorChoice, Mark, Style};

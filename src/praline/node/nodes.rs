@@ -14,11 +14,11 @@ use super::{
 };
 use crate::{
     config::Config,
-    telemetry::{self, Format, NodeRow, Printer},
+    telemetry::{Following, Format, NodeRow, Printer},
 };
 use futures::{
     FutureExt as _,
-    future::{AbortHandle, BoxFuture, abortable, join_all},
+    future::{BoxFuture, join_all},
     stream::{FuturesUnordered, StreamExt as _},
 };
 use praline_chain::{Chain, policy::Declaration};
@@ -45,6 +45,8 @@ const RELEASE_LIMIT: Duration = Duration::from_secs(5);
 const RELEASE_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 /// The time limit for a kill to take effect after its response.
 const KILL_LIMIT: Duration = Duration::from_secs(1);
+/// The time limit for printing the last blocks at a shutdown.
+const PRINT_LIMIT: Duration = Duration::from_secs(1);
 /// The capacity of the request queue. Further senders wait.
 const WAITING_MAX: usize = 16;
 
@@ -212,10 +214,11 @@ pub(crate) struct Nodes {
     early: HashMap<String, (Done, tokio::time::Instant)>,
     /// Resolve at those deadlines, even if the request has been served by then.
     early_limits: FuturesUnordered<tokio::time::Sleep>,
-    /// The tasks that print and dump the chain of the first member.
-    observers: Vec<AbortHandle>,
-    /// The events of the first member until it is observed. Clients can write before the banner is printed.
-    unobserved: Option<broadcast::Receiver<ChainEvent>>,
+    /// The task that dumps the chain of the first member.
+    dumping: Option<JoinHandle<()>>,
+    following: Following,
+    /// The task that prints the chain, until it starts. Clients can write before the banner.
+    printing: Option<BoxFuture<'static, ()>>,
     requests: (Requests, mpsc::Receiver<Request>),
     dumps: DumpFiles,
     /// The addresses of the members.
@@ -236,6 +239,7 @@ impl Nodes {
         continues: bool,
     ) -> Result<Self, NodeError> {
         let (sender, receiver) = mpsc::channel(WAITING_MAX);
+        let (following, printing) = Following::new();
         let mut nodes = Self {
             members: Vec::new(),
             stopped: Vec::new(),
@@ -245,8 +249,9 @@ impl Nodes {
             starting: FuturesUnordered::new(),
             early: HashMap::new(),
             early_limits: FuturesUnordered::new(),
-            observers: Vec::new(),
-            unobserved: members.first().map(Member::events),
+            dumping: None,
+            following,
+            printing: (shared.printer.format() != Format::Quiet).then_some(printing),
             requests: (Requests(sender), receiver),
             dumps,
             rows,
@@ -254,8 +259,9 @@ impl Nodes {
             shared,
         };
         for mut member in members {
+            let events = member.events();
             nodes.shared.serve(&mut member, &nodes.requests.0).await?;
-            nodes.add(member);
+            nodes.add(member, events);
         }
         Ok(nodes)
     }
@@ -310,38 +316,39 @@ impl Nodes {
             let printer = shared.root.is_none().then(|| shared.printer.clone());
             tokio::spawn(member.watch_cluster(&shared.config, printer));
         }
-        self.observe_first();
+        if let (Some(printing), Some(first)) = (self.printing.take(), self.members.first()) {
+            // A task of its own would wake another thread for each write.
+            first.write_tasks.spawn(printing);
+        }
+        self.dump_from_first();
     }
 
-    fn observe_first(&mut self) {
-        self.observers.drain(..).for_each(|task| task.abort());
+    fn stop_dumping(&mut self) {
+        if let Some(task) = self.dumping.take() {
+            task.abort();
+        }
+    }
+
+    fn dump_from_first(&mut self) {
+        self.stop_dumping();
         let Some(member) = self.members.first() else {
             return;
         };
         let printer = self.shared.printer.clone();
-        let events = self.unobserved.take().unwrap_or_else(|| member.events());
-        if printer.format() != Format::Quiet
-            && let Some(narration) = member.narration()
-        {
-            let (narrating, handle) = abortable(telemetry::follow(narration, events));
-            // A task of its own would wake another thread for each write.
-            member.write_tasks.spawn(narrating.map(drop).boxed());
-            self.observers.push(handle);
-        }
         let (dumps, backend) = (self.dumps.clone(), member.backend().clone());
         let events = member.events();
-        let dumping = async move {
+        self.dumping = Some(tokio::spawn(async move {
             tokio::join!(
                 dumps.dump_regularly(&backend, &printer),
                 dumps.warn_of_named_chains(&backend, events, &printer)
-            )
-        };
-        let (dumping, handle) = abortable(dumping);
-        tokio::spawn(dumping);
-        self.observers.push(handle);
+            );
+        }));
     }
 
-    fn add(&mut self, mut member: Member) {
+    fn add(&mut self, mut member: Member, events: broadcast::Receiver<ChainEvent>) {
+        if let Some(narration) = member.narration() {
+            self.following.add(member.name(), narration, events);
+        }
         let (name, killed) = (member.name().to_owned(), member.killed());
         self.kills.push(killed.map(|()| name).boxed());
         let (name, stopped) = (member.name().to_owned(), member.stopped());
@@ -357,8 +364,9 @@ impl Nodes {
             .iter()
             .position(|member| member.name() == name)?;
         let member = self.members.remove(index);
+        self.following.remove(name);
         if index == 0 {
-            self.observe_first();
+            self.dump_from_first();
         }
         Some(member)
     }
@@ -388,12 +396,15 @@ impl Nodes {
                     }
                 }
                 Some((name, done, started)) = self.starting.next() => {
-                    let result = started.map(|member| self.add(member));
+                    let result = started.map(|member| {
+                        let events = member.events();
+                        self.add(member, events);
+                    });
                     let is_running = result.is_ok();
                     if is_running {
                         self.shared.printer.text(format!("{name} runs again"));
                         if self.members.len() == 1 {
-                            self.observe_first();
+                            self.dump_from_first();
                         }
                     } else {
                         self.killed.insert(name, tokio::spawn(async { None }));
@@ -453,12 +464,16 @@ impl Nodes {
 
     /// Finishes the calls in flight and accepts no new ones. This is the first step of a shutdown.
     pub(crate) async fn finish_calls(&mut self) {
-        self.observers.drain(..).for_each(|task| task.abort());
+        self.stop_dumping();
         if let [member] = self.members.as_slice() {
             let timeout = Duration::from_millis(self.config().timing.election_timeout_min_ms);
             member.transfer_leadership(timeout).await;
         }
+        // The reports of the last blocks need the methods' context after the servers have stopped.
+        let _methods: Vec<_> = self.members.iter().map(Member::embedded_rpc).collect();
         join_all(self.members.iter_mut().map(Member::finish_calls)).await;
+        // A long backlog of output must not delay the last dump.
+        let _ = tokio::time::timeout(PRINT_LIMIT, self.following.finish()).await;
     }
 
     /// Writes the last dump, which has all acknowledged writes. `signal` cancels it.

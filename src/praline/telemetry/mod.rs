@@ -23,6 +23,6 @@ pub use config_out::{account_keys, config_out};
 pub use log::start_tracing;
 pub(crate) use notice::Notice;
 pub use praline_output::{FailureReasons, Format, Printer, Style, Target, narrate};
-pub(crate) use praline_output::{Origin, follow};
+pub(crate) use praline_output::{Following, Origin};
 pub use progress::Progress;
 pub(crate) use size::bytes_text;

@@ -8,4 +8,5 @@ mod flags;
 mod image;
 mod node_bindings;
 mod operator;
+mod printed_blocks;
 mod terminal;
