@@ -321,21 +321,21 @@ impl Argument for Slot {
             .strip_prefix("0x")
             .or_else(|| text.strip_prefix("0X"))
             .unwrap_or(&text);
+        // Decoding a padded word is much faster than parsing a number digit by digit.
+        let mut padded = [b'0'; 64];
+        if let Some(start) = padded.len().checked_sub(digits.len()) {
+            padded[start..].copy_from_slice(digits.as_bytes());
+            if let Ok(word) = hex::decode_to_array::<_, 32>(padded) {
+                return Ok(Self(U256::from_be_bytes(word)));
+            }
+        }
         if !digits.bytes().all(|b| b.is_ascii_hexdigit()) {
             return Err(format!("invalid hex in storage key: \"{}\"", shown(&text)));
         }
-        if digits.len() > 64 {
-            return Err(format!(
-                "storage key too long (want at most 32 bytes): \"{}\"",
-                shown(&text)
-            ));
-        }
-        if digits.is_empty() {
-            return Ok(Self(U256::ZERO));
-        }
-        U256::from_str_radix(digits, 16)
-            .map(Self)
-            .map_err(|e| e.to_string())
+        Err(format!(
+            "storage key too long (want at most 32 bytes): \"{}\"",
+            shown(&text)
+        ))
     }
 }
 

@@ -133,6 +133,12 @@ fn storage_keys_are_short_or_full() {
     assert!(
         message::<Slot>(&format!("\"0x{}\"", "0".repeat(65))).starts_with("storage key too long")
     );
+    assert_eq!(Slot::read(input(r#""0x""#)).unwrap().0, U256::ZERO);
+    // The hex decoder skips a prefix, which a key must not have twice.
+    for prefix in ["0x0x", "0xx"] {
+        let key = format!("\"{prefix}{}\"", "1".repeat(62));
+        assert!(message::<Slot>(&key).starts_with("invalid hex"), "{key}");
+    }
     assert!(!ProofKey::read(input(r#""0x0""#)).unwrap().full);
     assert!(
         ProofKey::read(input(&format!("\"0x{}\"", "0".repeat(64))))
