@@ -1,4 +1,4 @@
-// The public paths and shapes of `praline_chain` at 3da00ee5. Written by generate.py.
+// The public paths and shapes of `praline_chain` at d78b8b50. Written by generate.py.
 
 const _: () = {
     use praline_chain::{AdvancedChain, Applied, ApplyError, BlockRules, BuiltBlock, Chain, ChainPoint, CheckpointError,
@@ -227,7 +227,7 @@ const _: () = {
         first_block, first_state_block }, Identity(_), Traces(_), Reorg(_), Chaos(_), Contracts(_), Mocks(_),
         PruneTransactions { first_block }, EarlierHashes { first_block, hashes }, FreeCodes(_), Notice(_),
         KeepOutcomes(_), Catalogue(_), Refresh(_), Policy(_), LoadsKeepSnapshots, RefreshOnward(_), SetHabits(_),
-        SetDefaultGasPrice(_), Intent(_), Memo(_); _);
+        SetDefaultGasPrice(_), Intent(_), Memo(_), Ruled(_), Replacements(_), AdoptHabits(_, _), KeepEarlierTime(_); _);
     variants!(Outcome: Done, Transaction(_), Mined { first, last }, Imported { count, refused }, Snapshot(_), Flag(_),
         Seconds(_), Removed(_), KvPut { index });
     variants!(Permission: Impersonation, Passphrase(_));
@@ -315,8 +315,8 @@ const _: () = {
 };
 const _: () = {
     use praline_chain::evm::trace::{CallTracerOptions, Erc7562Options, FlatCallTracerOptions, PrestateTracerOptions,
-        RecordedBlock, Stopwatch, StructLogForm, StructLogOptions, TraceError, TraceLimits, TraceMemory, TracedBlock,
-        TracedCall, TracerOptions, trace_block, trace_call, trace_transaction, write_traced};
+        RecordedBlock, StepOptions, Stopwatch, StructLogForm, StructLogOptions, TraceError, TraceLimits, TraceMemory,
+        TracedBlock, TracedCall, TracerOptions, trace_block, trace_call, trace_transaction, write_traced};
     fields!(CallTracerOptions: { only_top_call, with_log, with_positions });
     fields!(Erc7562Options: { with_log, ignored });
     fields!(FlatCallTracerOptions: { convert_parity_errors, include_precompiles });
@@ -324,6 +324,7 @@ const _: () = {
     items!(RecordedBlock<'_>: read is_complete serves_tracer serves_types trace_transaction trace_block
         transaction_traces block_traces replay_transaction replay_block internal_operations frames error
         transactions_with creations);
+    fields!(StepOptions: { only_changed_memory, has_depth_zero, .. });
     impl<Base: Stopwatch> Stopwatch for Stub<Base> {
         fn restart(&self) { loop {} }
         fn is_over(&self) -> bool { loop {} }
@@ -573,7 +574,8 @@ const _: () = {
         Bpo3, Bpo4, Bpo5, AmsterdamDraft, Amsterdam);
     items!(Hardfork: ALL name LATEST is_by_time);
     variants!(Instamine: Eager, Strict);
-    fields!(LocalOptions: { shares_seconds, genesis_source, history, measures, habits, chosen_base_fee, .. });
+    fields!(LocalOptions: { shares_seconds, genesis_source, history, measures, habits, habits_in_force, chosen_base_fee,
+        .. });
     fields!(Measures: { coverage, include, exclude, gas_report, .. });
     fields!(MiningMode: { automine, interval_ms, instamine });
     variants!(Order: Fees, Fifo);

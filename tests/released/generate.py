@@ -14,8 +14,9 @@ from rust import Group, attributes, is_group, read_crate, split, text
 HERE = Path(__file__).resolve().parent
 # The members in the order of their dependencies, by their directories below `src`.
 NAMES = ("types", "chain", "consensus", "net", "replica", "upstream", "solidity", "rpc", "tab")
-# These have no API of their own: what `chain` exports of them counts as its items.
+# These have no API of their own: what a member exports of them counts as that member's items.
 PARTS = {f"chain/{part}": f"praline_chain_{part}" for part in ("hot", "core", "runs")}
+PARTS["output"] = "praline_output"
 MEMBERS = {name: f"praline_{name}" for name in NAMES}
 MEMBERS |= {"simulator": "simulator", "praline": "praline"}
 # The argument for a type parameter of each name.

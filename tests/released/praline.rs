@@ -1,4 +1,4 @@
-// The public paths and shapes of `praline` at 3da00ee5. Written by generate.py.
+// The public paths and shapes of `praline` at d78b8b50. Written by generate.py.
 
 const _: () = {
     use praline::{Branch, Builder, Cluster, DevAccount, Error, Node, jsonrpsee};
@@ -322,10 +322,11 @@ const _: () = {
     variants!(DataPlace: Memory, Temporary(_), Kept(_));
     variants!(Format: Text, Json, Quiet);
     fields!(NodeRow: { name, rpc, peer });
-    items!(Printer: request failed_request bodies trace console block removed start start_with_file format style
-        dropped_lines json warning error flush);
+    items!(Printer: request failed_request bodies trace console block removed request_of failed_request_of bodies_of
+        trace_of console_of block_of removed_of start start_with_file format style dropped_lines json warning error
+        flush);
     items!(Progress: new aside advance finish);
-    items!(Style: for_stdout is_colored);
+    items!(Style: for_stdout choose is_colored is_piped is_watched);
     variants!(Target: Stdout, Stderr);
 };
 const _: () = { use praline::types::{ByteBudget, LogIndex, LogPosition, Member, MemberId, MemberStatus, Payload,

@@ -1,4 +1,4 @@
-// The public paths and shapes of `praline_replica` at 3da00ee5. Written by generate.py.
+// The public paths and shapes of `praline_replica` at d78b8b50. Written by generate.py.
 
 const _: () = {
     use praline_replica::{Applier, CertificateError, EventHook, EventSink, MINE_COUNT_MAX, MembersChange, Prepared,
@@ -34,7 +34,7 @@ const _: () = {
     }
     provided!(Backend: write_extension write_once cluster_id certificate fetch_facts fork call_upstream set_upstream_url
         add_chaos_url upstream branch_point after_each_event observe ask_observer kept_history peers chains refresh
-        fork_once refresh_once warnings);
+        fork_once refresh_once memory_shortage warnings);
     variants!(ChainEvent: Block(_), Removed(_), Transaction(_), Entry(_), Console(_), Diverged(_), Replaced);
     fields!(ClusterStatus: { node, name, role, votes, leader, term, commit_index, applied_index, blocked, members });
     variants!(ReadError: Unavailable(_));
@@ -125,7 +125,7 @@ const _: () = {
     }
     provided!(Environment: spawn_producer producer_blocks_log yield_to_requests memory compute);
     fields!(MemoryUse: { used, limit, .. });
-    items!(MemoryUse: new usable is_full warning);
+    items!(MemoryUse: new usable is_tight is_full warning);
 };
 const _: () = {
     use praline_replica::faults::{Control, DEFAULT_LIMIT, EdgeFault, FaultCommand, FaultError, Faults, FaultyTransport,
@@ -225,10 +225,10 @@ const _: () = {
         fn call(&self, _: praline_chain::ForkPoint, _: String, _: String) -> futures::future::BoxFuture<'_,
             Result<String, praline_replica::upstream::UpstreamError>> { loop {} }
     }
-    provided!(Upstream: secret_url providers instance_at uses sends_keys_anywhere has_sourcify ask_sourcify
-        retry_backoff undo_base cached_facts);
+    provided!(Upstream: secret_url providers untrusted_answers instance_at uses sends_keys_anywhere has_sourcify
+        ask_sourcify retry_backoff undo_base cached_facts);
     variants!(UpstreamError: NoUrl, Failed(_), Refused { code, message }, RefusedWithData { code, message, data });
-    items!(UpstreamError: refusal with_data);
+    items!(UpstreamError: refusal has_caused with_data);
     variants!(Worth: Final, Doubtful, Refusal; _);
     items!(Worth: of_result of_error);
 };

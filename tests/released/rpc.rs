@@ -1,10 +1,10 @@
-// The public paths and shapes of `praline_rpc` at 3da00ee5. Written by generate.py.
+// The public paths and shapes of `praline_rpc` at d78b8b50. Written by generate.py.
 
 const _: () = {
     use praline_rpc::{Allowed, Anonymous, CallGas, ClusterIdentity, ContractNames, DiskUsage, EmbeddedRpc, ErrorProfile,
         Failures, Host, Like, Listen, Narration, Narrator, Notifications, OnRequest, PageFile, Persona, Print, Reports,
         RequestLog, Restart, RestartMember, RpcConfig, RpcServer, Traces, TransactionReport, Trees, UNAUTHORIZED,
-        failure_reason, method_names, page_files, parse_host, serve, serve_measuring};
+        failure_reason, method_names, page_files, parse_host, serve, serve_measuring, tree_text};
     variants!(Allowed: Any, Only(_));
     variants!(Anonymous: None, Read, Send, Cheat);
     fields!(CallGas: { least, is_fixed, takes_any_block });
@@ -39,6 +39,7 @@ const _: () = {
     items!(PageFile: name text);
     fields!(Persona: { name, programs, version, defaults, has_random_accounts, starts_like_anvil, build_lines,
         starts_like_ganache, habits, .. });
+    items!(Persona: all named all_defaults);
     fields!(Print: (_));
     items!(Reports: lcov gas);
     impl<Base: RequestLog> RequestLog for Stub<Base> {

@@ -1,4 +1,4 @@
-// The public paths and shapes of `praline_solidity` at 3da00ee5. Written by generate.py.
+// The public paths and shapes of `praline_solidity` at d78b8b50. Written by generate.py.
 
 const _: () = {
     use praline_solidity::{Accounts, Argument, Artifact, ArtifactError, Artifacts, BranchCoverage, Bundle, Cause,
@@ -49,7 +49,7 @@ const _: () = {
     fields!(LineCoverage: { line, hits, .. });
     fields!(Listed: { path, modified_ms, .. });
     fields!(Location: { path, line, excerpt, excerpt_start, .. });
-    items!(Narrative<'_>: row new with_units headline failure);
+    items!(Narrative<'_>: of_tree row new with_units headline failure);
     fields!(Profile: { gas_used, intrinsic, floor, refund, is_truncated, nodes, .. });
     fields!(ProfileNode: { depth, kind, contract, function, address, selector, declaration, has_failed, count, gas,
         own_gas, .. });
@@ -74,12 +74,15 @@ const _: () = {
     variants!(Value: Bool(_), Number(_), Address(_), Bytes(_), Text(_), List(_));
 };
 const _: () = {
-    use praline_solidity::call_tree::{CallTree, Code, Doubt, InternalCall, Row, Slot, Subject, call_tree};
-    fields!(CallTree<'_>: { rows, sources, is_truncated, .. });
-    fields!(Code: { source, lines, executed, .. });
-    variants!(Doubt: Reference, Reshaped, Merged, TooLate; _);
-    fields!(InternalCall<'_>: { contract, name, is_modifier, arguments, results, .. });
-    fields!(Row<'_>: { depth, subject, gas, has_failed, is_undone, line, code, .. });
-    fields!(Slot<'_>: { name, kind, value, .. });
+    use praline_solidity::call_tree::{Assignment, CallTree, Code, Doubt, InternalCall, Param, Round, Row, Slot, Subject,
+        call_tree};
+    fields!(Assignment<'_>: { line, round, slot, .. });
+    fields!(CallTree<'_>: { rows, sources, dependencies, enums, preimages, is_truncated, .. });
+    fields!(Code: { source, lines, executed, failed_line, rounds, no_locals, .. });
+    variants!(Doubt: Reference, Reshaped, Merged, TooLate, Unreadable; _);
+    fields!(InternalCall<'_>: { contract, name, is_modifier, arguments, results, twins, .. });
+    fields!(Round: { lines, statement, parent, executed, .. });
+    fields!(Row<'_>: { depth, subject, gas, has_failed, is_undone, line, code, round, assignments, .. });
+    fields!(Slot<'_>: { name, kind, param, value, .. });
     variants!(Subject<'_>: Call(_, _), Function(_), Effect(_, _));
 };

@@ -1,4 +1,4 @@
-// The public paths and shapes of `praline_types` at 3da00ee5. Written by generate.py.
+// The public paths and shapes of `praline_types` at d78b8b50. Written by generate.py.
 
 const _: () = {
     use praline_types::{ByteBudget, LogIndex, LogPosition, Member, MemberId, MemberStatus, Payload, PublicKey,
@@ -29,6 +29,10 @@ const _: () = {
         SilentMembersAwaited, GuessProposed, LostChainIgnored, ReadLeaseNotConfigured, LateHeartbeatsIgnored,
         ReadServedAtTimeout, HangUpEndsReads, PriceBumpNotRestored, ConfirmationNeedsAllVoters, GapOfRemovalsRefused,
         MiningCompletedEarly, ShorterLogRefused, TransferKeepsPause, WritePanics);
+};
+const _: () = {
+    use praline_types::memory::{TraceShare, cache_bytes, set_shares, take_trace_peak};
+    items!(TraceShare: grow);
 };
 const _: () = { use praline_types::task::{BlockingRunner, block_in_place, block_in_place_if, panic_message,
     set_blocking_runner, yield_now}; };
