@@ -9,7 +9,7 @@ import textwrap
 from itertools import groupby
 from pathlib import Path
 
-from rust import Group, attributes, is_group, read_crate, split, text
+from rust import Group, Item, attributes, is_group, read_crate, split, text
 
 HERE = Path(__file__).resolve().parent
 # The members in the order of their dependencies, by their directories below `src`.
@@ -181,8 +181,19 @@ def read_release(commit):
                 crates[name] = read_crate(name, path, macros)
 
 
+def omit_hidden(scope: Item, released_names: set[str]) -> None:
+    """Makes the hidden items below a scope private, unless an earlier release has offered them."""
+    for item in scope.children:
+        if "doc(hidden)" in item.attributes and item.name not in released_names:
+            item.is_public = False
+        omit_hidden(item, released_names)
+
+
 def main(commit):
     read_release(commit)
+    released_names = {name for path in HERE.glob("*.rs") for name in re.findall(r"\w+", path.read_text())}
+    for crate in crates.values():
+        omit_hidden(crate, released_names)
     paths, methods = {}, inherent_items()
     for crate in (crate for name, crate in crates.items() if name not in PARTS.values()):
         for path, _, name, item in exports(crate, crate.name):

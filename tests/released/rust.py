@@ -189,7 +189,7 @@ def parse(parent, tokens, directory, macros, outer_gate=()):
         gate = gate or outer_gate
         if kind == "use":
             for name, path in imports(rest[:-1]):
-                parent.children.append(Item(kind, name, is_public, gate, tokens=path, parent=parent))
+                parent.children.append(Item(kind, name, is_public, gate, attribute_text, path, parent))
         elif kind == "macro_rules":
             macros[rest[1]] = rest[2]
             if "macro_export" in attribute_text:
