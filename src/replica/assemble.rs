@@ -181,6 +181,21 @@ impl<RT: AsyncRuntime> OpenedMember<RT> {
         setup: ConsensusSetup,
         application: Box<dyn Application>,
     ) -> Result<StartedMember<RT>, AssembleError> {
+        self.start_consensus_by(setup, application, Consensus::start)
+            .await
+    }
+
+    /// Starts the consensus through `start_raft`, so that another crate can compile Raft.
+    #[doc(hidden)]
+    pub async fn start_consensus_by<F>(
+        self,
+        setup: ConsensusSetup,
+        application: Box<dyn Application>,
+        start_raft: impl FnOnce(ConsensusParts<AnyLog<RT>>) -> F,
+    ) -> Result<StartedMember<RT>, AssembleError>
+    where
+        F: Future<Output = Result<Consensus<RT>, ConsensusError>>,
+    {
         let transport = Arc::clone(&setup.transport);
         let in_memory = || AnyLog::Memory(MemoryLog::default());
         let parts = ConsensusParts {
@@ -195,7 +210,7 @@ impl<RT: AsyncRuntime> OpenedMember<RT> {
             application,
             workers: setup.workers,
         };
-        let consensus = Consensus::start(parts).await?;
+        let consensus = start_raft(parts).await?;
         Ok(StartedMember {
             consensus,
             log: self.log,

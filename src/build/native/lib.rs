@@ -1,4 +1,4 @@
-//! Compiles the generic code that each write runs, above all Raft, for tokio. It is not for users.
+//! Compiles the generic code that joins the replica to Raft, for tokio. It is not for users.
 //!
 //! Generic code is compiled in the crate that names its types. Here it is optimized while `rpc` compiles, and so the
 //! `praline` crate, which compiles last, needs no optimization.
@@ -8,7 +8,6 @@
 #![doc(hidden)]
 
 use futures::future::BoxFuture;
-use praline_consensus::disk::{DiskLog, LogError};
 use praline_net::Tokio;
 use praline_replica::{
     MembersChange, ReplicaConfig,
@@ -16,13 +15,9 @@ use praline_replica::{
     environment::Environment,
     follow_members,
 };
-use std::{path::Path, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
-/// Opens the log in a directory, or creates it.
-#[inline(never)]
-pub fn open_log(path: &Path) -> Result<DiskLog<Tokio>, LogError> {
-    DiskLog::open(path)
-}
+pub use praline_raft::open_log;
 
 /// Starts a member's consensus, which applies its entries to the member's chains.
 #[inline(never)]
@@ -31,7 +26,7 @@ pub fn start_consensus(
     setup: ConsensusSetup,
 ) -> BoxFuture<'static, Result<StartedMember<Tokio>, AssembleError>> {
     let application = Box::new(opened.prepared().applier());
-    Box::pin(opened.start_consensus(setup, application))
+    Box::pin(opened.start_consensus_by(setup, application, praline_raft::start))
 }
 
 /// Starts a member's replica, and calls `on_change` whenever the members change.
