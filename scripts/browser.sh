@@ -7,7 +7,10 @@
 #   scripts/browser.sh --bench          measures speed and size of three tabs
 #   scripts/browser.sh --pictures       takes the pictures for README.md
 #
-# Needs Rust. The first build takes some minutes. PRALINE names a program that is built already.
+# Needs Rust. The page is served by the binary of `cargo run`, or by the one that PRALINE names.
+# --build-tab and --bench build the small, fast node of a release, and the other modes a node that
+# compiles sooner. PRALINE_TAB_PROFILE overrides that with `tab` or `tab-dev`.
+# docs/performance.md has the build times.
 set -euo pipefail
 from="$PWD"
 [[ -z "${PRALINE:-}" ]] || PRALINE="$(realpath "$PRALINE")"
@@ -38,20 +41,27 @@ web="$tab/web"
 
 step() { echo "$1" >&2; }
 
+case $mode in
+--build-tab | --bench) profile=${PRALINE_TAB_PROFILE:-tab} ;;
+*) profile=${PRALINE_TAB_PROFILE:-tab-dev} ;;
+esac
+
 step "The node for tabs"
-CARGO_TARGET_DIR="$tab" wasm_cargo rustc --locked -p praline-tab --lib --crate-type cdylib --profile tab
-CARGO_TARGET_DIR="$tab" wasm_cargo build --locked -p praline-tab --bin praline-simulation --profile tab
-built=("$tab/$wasm/tab/"{praline_tab,praline-simulation}.wasm)
+CARGO_TARGET_DIR="$tab" wasm_cargo build --locked -p praline-tab --bins --profile "$profile"
+built=("$tab/$wasm/$profile/"{praline-tab-node,praline-simulation}.wasm)
 # Checkouts that share the directory take turns, so the times of the files say nothing.
 if [[ ! -d $web ]] || ! cat "${built[@]}" | cmp -s - "$tab/bound"; then
     step "Its JavaScript"
-    CARGO_TARGET_DIR="$tab" cargo build --locked --release --manifest-path scripts/bindgen/Cargo.toml
+    # A node that is only served to this machine needs no compression.
+    bindgen_flags=(--locked --release --manifest-path scripts/bindgen/Cargo.toml)
+    [[ $profile != tab ]] || bindgen_flags+=(--features brotli)
+    CARGO_TARGET_DIR="$tab" cargo build "${bindgen_flags[@]}"
     # The folder appears complete, also if this is interrupted or runs twice.
     new="$web.$$"
     mkdir -p "$new"
     "$tab/release/praline-bindgen" "${built[0]}" "$new" praline
     "$tab/release/praline-bindgen" "${built[1]}" "$new" simulator
-    gzip -k9 "$new"/*.wasm
+    [[ $profile != tab ]] || gzip -k9 "$new"/*.wasm
     rm -rf "$web"
     mv "$new" "$web"
     cat "${built[@]}" >"$tab/bound"
@@ -63,11 +73,13 @@ if [[ $mode == --build-tab ]]; then
 fi
 if [[ -z "${PRALINE:-}" ]]; then
     step "The program with page and relay"
-    programs=(--package praline)
+    programs=(--bin praline)
     # A test compares a run of the simulator in a tab with the same one here.
-    [[ $mode != --test ]] || programs+=(--package simulator)
-    cargo build --locked --release "${programs[@]}"
-    PRALINE="$target_folder/release/praline"
+    [[ $mode != --test ]] || programs+=(--bin simulator)
+    PRALINE="$target_folder/debug/praline"
+    # The benchmark also measures the relay.
+    [[ $mode != --bench ]] || programs=(--release --package praline) PRALINE="$target_folder/release/praline"
+    cargo build --locked "${programs[@]}"
 fi
 export PRALINE PRALINE_TAB="$web"
 if [[ $mode == --test || $mode == --bench || $mode == --pictures ]]; then

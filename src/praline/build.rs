@@ -7,8 +7,6 @@ use std::{collections::BTreeMap, env, error::Error, fmt::Write as _, fs, path::P
 
 /// The variable with the directory.
 const VARIABLE: &str = "PRALINE_EMBED_TAB";
-/// The files that are only served compressed: all browsers accept gzip.
-const LARGE: &str = ".wasm";
 
 fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo:rerun-if-env-changed={VARIABLE}");
@@ -29,8 +27,10 @@ fn main() -> Result<(), Box<dyn Error>> {
             );
         }
     }
+    // All browsers accept gzip, so the plain form of such a file is not needed.
+    let has_gzip = |name: &str| files.contains_key(&format!("{name}.gz"));
     let mut table = "&[\n".to_owned();
-    for (name, path) in files.iter().filter(|(name, _)| !name.ends_with(LARGE)) {
+    for (name, path) in files.iter().filter(|(name, _)| !has_gzip(name)) {
         let path = path
             .to_str()
             .ok_or("the path of the sources is not UTF-8")?;

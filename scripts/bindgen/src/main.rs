@@ -1,7 +1,7 @@
-//! Makes an ES module of a WebAssembly file, and compresses it: `praline-bindgen IN.wasm DIR NAME`.
+//! Makes an ES module of a WebAssembly file: `praline-bindgen IN.wasm DIR NAME`. With the feature
+//! `brotli`, it also compresses the module.
 
-use brotli::enc::BrotliEncoderParams;
-use std::{env, error::Error, fs, path::Path};
+use std::{env, error::Error};
 use wasm_bindgen_cli_support::Bindgen;
 
 fn main() -> Result<(), Box<dyn Error>> {
@@ -14,6 +14,16 @@ fn main() -> Result<(), Box<dyn Error>> {
     bindgen.remove_name_section(true);
     bindgen.input_path(input).out_name(name).web(true)?;
     bindgen.typescript(false).generate(dir)?;
+    #[cfg(feature = "brotli")]
+    compress(dir, name)?;
+    Ok(())
+}
+
+#[cfg(feature = "brotli")]
+fn compress(dir: &str, name: &str) -> std::io::Result<()> {
+    use brotli::enc::BrotliEncoderParams;
+    use std::{fs, path::Path};
+
     let module = Path::new(dir).join(format!("{name}_bg.wasm"));
     let bytes = fs::read(&module)?;
     let options = BrotliEncoderParams {
@@ -24,6 +34,5 @@ fn main() -> Result<(), Box<dyn Error>> {
     };
     let mut compressed = Vec::new();
     brotli::BrotliCompress(&mut bytes.as_slice(), &mut compressed, &options)?;
-    fs::write(module.with_extension("wasm.br"), compressed)?;
-    Ok(())
+    fs::write(module.with_extension("wasm.br"), compressed)
 }

@@ -37,7 +37,9 @@ after(async () => {
   await cluster?.stop();
 });
 
-test('the first load stays below 3 MB', () => {
+const skipSize = process.env.PRALINE_TAB_PROFILE !== 'tab' && 'the weekly step `tab-release` builds the small node';
+
+test('the first load stays below 3 MB', { skip: skipSize }, () => {
   const { size } = statSync(join(process.env.PRALINE_TAB, 'praline_bg.wasm.br')); // the page adds 117 kB
   assert.ok(size < 2_880_000, `${size} bytes`);
 });
