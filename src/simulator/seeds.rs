@@ -1,7 +1,7 @@
 //! Simulates clusters under 300 seeds.
 //!
-//! `PRALINE_SIM_SEEDS` (`FROM-TO`) selects other seeds. The tests in `tests/` prove that the simulator finds known
-//! bugs.
+//! `PRALINE_SIM_SEEDS` selects other seeds, as in `0-20,500-530`, where a range excludes its end.
+//! The tests in `tests/` prove that the simulator finds known bugs.
 
 #![allow(clippy::unwrap_used, clippy::print_stderr)]
 
@@ -11,7 +11,7 @@ use std::{
     process::Command,
     sync::{
         Mutex,
-        atomic::{AtomicU64, Ordering},
+        atomic::{AtomicUsize, Ordering},
     },
     thread,
 };
@@ -19,27 +19,24 @@ use std::{
 /// The maximum number of runs for shrinking a failing plan.
 const SHRINK_TRIES: usize = 150;
 
-fn seeds() -> std::ops::Range<u64> {
-    let Ok(text) = std::env::var("PRALINE_SIM_SEEDS") else {
-        return 0..300;
-    };
-    let (from, to) = text.split_once('-').unwrap();
-    from.parse().unwrap()..to.parse().unwrap()
+fn seeds() -> Vec<u64> {
+    let text = std::env::var("PRALINE_SIM_SEEDS").unwrap_or_else(|_| "0-300".to_owned());
+    let ranges = text.split(',').map(|range| {
+        let (from, to) = range.split_once('-').unwrap();
+        from.parse::<u64>().unwrap()..to.parse().unwrap()
+    });
+    ranges.flatten().collect()
 }
 
 #[test]
 fn no_seed_violates_an_invariant() {
     let seeds = seeds();
-    let next = AtomicU64::new(seeds.start);
+    let next = AtomicUsize::new(0);
     let reports: Mutex<Vec<Report>> = Mutex::default();
     thread::scope(|scope| {
         for _ in 0..thread::available_parallelism().map_or(2, usize::from) {
             scope.spawn(|| {
-                loop {
-                    let seed = next.fetch_add(1, Ordering::Relaxed);
-                    if seed >= seeds.end {
-                        return;
-                    }
+                while let Some(&seed) = seeds.get(next.fetch_add(1, Ordering::Relaxed)) {
                     let report = run(&Settings::new(seed, STEPS));
                     reports.lock().unwrap().push(report);
                 }

@@ -14,6 +14,16 @@ mod segments;
 use super::*;
 use praline_types::failpoint::{Failpoint, run_with};
 
+/// Returns all cases of a sweep, or every fifth one if `PRALINE_SIM_SAMPLE` is set. That number
+/// chooses the first case, so that runs with different numbers together cover the whole sweep.
+fn sample(sweep: impl Iterator<Item = u64>) -> impl Iterator<Item = u64> {
+    let (first, stride) = match std::env::var("PRALINE_SIM_SAMPLE") {
+        Ok(number) => (number.parse::<usize>().unwrap() % 5, 5),
+        Err(_) => (0, 1),
+    };
+    sweep.skip(first).step_by(stride)
+}
+
 #[test]
 fn a_seed_gives_the_same_events_again() {
     for seed in 0..4 {

@@ -72,7 +72,7 @@ fn halted(seed: u64, shared_clock: bool) -> Report {
 #[test]
 fn a_frozen_leader_serves_no_stale_read() {
     for shared_clock in [false, true] {
-        for seed in 0..40 {
+        for seed in sample(0..40) {
             let report = halted(seed, shared_clock);
             assert_eq!(report.violation, None, "{report}");
         }
@@ -82,9 +82,13 @@ fn a_frozen_leader_serves_no_stale_read() {
 #[test]
 fn a_read_that_is_confirmed_by_stale_acks_is_found() {
     let found = run_with(Failpoint::StaleAckConfirmsRead, || {
-        (0..40).find_map(|seed| halted(seed, false).violation)
+        (0..40).find_map(|seed| Some((seed, halted(seed, false).violation?)))
     });
-    println!("{}", found.unwrap());
+    let (seed, violation) = found.unwrap();
+    println!("seed {seed}: {violation}");
+    for shared_clock in [false, true] {
+        assert_eq!(halted(seed, shared_clock).violation, None);
+    }
 }
 
 #[test]

@@ -155,6 +155,7 @@ fn a_recovery_without_its_marker_is_found() {
     });
     let (moment_ms, violation) = found.unwrap();
     println!("{moment_ms} ms after the wiping: {violation}");
+    assert_eq!(at(moment_ms).violation, None);
 }
 
 /// Node 2 recovers from entries instead of a snapshot, and applies them before they are synced.
@@ -186,7 +187,7 @@ fn a_recovery_ends_only_when_its_entries_are_synced() {
 #[test]
 fn a_change_of_an_isolated_leader_does_not_give_it_a_majority() {
     let moments = || 50..250;
-    for moment_ms in moments() {
+    for moment_ms in sample(moments()) {
         let report = change_begun_alone(moment_ms);
         assert_eq!(report.violation, None, "cut after {moment_ms} ms: {report}");
     }
@@ -195,12 +196,13 @@ fn a_change_of_an_isolated_leader_does_not_give_it_a_majority() {
     });
     let (moment_ms, violation) = found.unwrap();
     println!("cut after {moment_ms} ms: {violation}");
+    assert_eq!(change_begun_alone(moment_ms).violation, None);
 }
 
 #[test]
 fn a_recovery_may_be_interrupted_at_any_moment() {
     let mut snapshots = 0;
-    for moment_ms in MOMENTS_MS.step_by(10) {
+    for moment_ms in sample(MOMENTS_MS.step_by(10)) {
         let report = at(moment_ms);
         assert_eq!(
             report.violation, None,
