@@ -55,8 +55,11 @@ build() {
 }
 
 notices() {
-    local version=0.9.3 log
+    local version=0.9.3 log kept
     local about="$target_dir/about-$version"
+    # Reading all licence files takes long, and their versions are locked.
+    kept="$about/notices-$(find Cargo.* scripts/notices src -name 'Cargo.*' -o -path 'scripts/notices/*' | sort | xargs cat | cksum | cut -d' ' -f1)"
+    ! cp "$kept" "$out/LICENSE-THIRD-PARTY" 2>/dev/null || return 0
     if [[ ! -x $about/bin/cargo-about ]]; then
         echo "building cargo-about, which takes a few minutes" >&2
         CARGO_PROFILE_RELEASE_OPT_LEVEL=1 CARGO_PROFILE_RELEASE_LTO=off \
@@ -70,6 +73,7 @@ notices() {
         echo "the licence notices are incomplete; update scripts/notices/about.toml" >&2
         exit 1
     fi
+    cp "$out/notices.part" "$kept.$$" && mv "$kept.$$" "$kept"
     mv "$out/notices.part" "$out/LICENSE-THIRD-PARTY"
 }
 
