@@ -67,7 +67,7 @@ jobs:
       matrix:
         runner: [macos-15, windows-2025]
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 60
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
@@ -85,3 +85,10 @@ jobs:
         env:
           PRALINE_PROFILE: dev
           PRALINE_EMBED_TAB: ""
+      - uses: actions/setup-python@v6
+        if: runner.os == 'macOS'
+        with:
+          python-version: "3.11"
+      - name: Run README's test command
+        if: runner.os == 'macOS'
+        run: scripts/test.sh

@@ -1,12 +1,10 @@
-// `praline browser` from npm: the node for tabs is in the program.
+// `praline browser` from npm: the node for tabs is in the program, unless PRALINE_TAB names it.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { freePort, shim, start } from './project.mjs';
 
-const skip = process.env.PRALINE_WITHOUT_TAB && '`scripts/test.sh --short` does not build the node for tabs';
-
-test('the installed program serves the node for tabs', { skip }, async () => {
+test('the installed program serves the node for tabs', async () => {
   const [port, relay] = [await freePort(), await freePort()];
   const program = start(shim, ['browser', '--port', `${port}`, '--relay-port', `${relay}`]);
   const [, url] = await program.until(/(http:\/\/localhost:\d+\/)#2/);

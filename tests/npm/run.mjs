@@ -63,7 +63,7 @@ const suites = readdirSync(here)
 const report = join(folder, 'report.tap');
 const args = ['--test', '--test-timeout=120000', '--test-reporter=spec', '--test-reporter-destination=stdout'];
 args.push('--test-reporter=tap', `--test-reporter-destination=${report}`, ...suites);
-const environment = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('PRALINE') || name === 'PRALINE_WITHOUT_TAB'));
+const environment = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('PRALINE') || name === 'PRALINE_TAB'));
 const child = spawn(process.execPath, args, { stdio: 'inherit', env: { ...environment, PRALINE_PROJECT: project, PRALINE_PACKAGES: packages } });
 await new Promise((resolve) => child.once('close', resolve));
 

@@ -1,0 +1,255 @@
+# shellcheck shell=bash
+# The table of test steps, which scripts/test.sh sources. The weekly workflow follows from it too.
+#
+#   step NAME TIER PHASE SECONDS NEEDS COMMAND…
+#
+# TIER says when the step runs:
+#   first    in a plain `scripts/test.sh`, and with --all
+#   preview  only in a plain `scripts/test.sh`, because the step `rust` contains these tests
+#   second   with --all
+#   turns    with --all; with --turns, only when it is this step's turn
+#   weekly   with --weekly, and as a job of the weekly workflow
+#   soak     only as a job of the weekly workflow, because it takes very long or needs the internet
+#   named    only if it is named, or another step needs it
+#
+# PHASE says what runs beside it. Within a phase, steps start in the order of this table.
+#   build    uses cargo's build directory, while the steps of `install` run in a second lane
+#   alone    has tight time limits, so nothing runs beside it
+#   shared   runs in whichever of two lanes is free. Steps that write to the same directory have the
+#            same suffix, as in `shared:go`, and run in one lane.
+#
+# SECONDS is the rough time with a warm cache on two virtual processors of a 2 GHz Xeon. It is an
+# estimate for the steps that do not run for every commit.
+#
+# NEEDS lists the steps that prepare this one, and these words:
+#   +TOOL    the run does not start without this tool of scripts/prerequisites.sh
+#   ~TOOL    the step is skipped without this tool; see `lacks`
+#   retry    the step runs once more after a failure. The client suites on clusters lack this word
+#            because they check safety properties throughout, and nextest retries by itself.
+#
+# shellcheck disable=SC2154 # scripts/test.sh sets `target` and `log`
+
+clients='build clients-install'
+projects="$clients projects-install"
+peers="$projects peers-install"
+
+step tab-release             weekly  build           1500 '+rust tabs npm'                  embed_release_tab
+step build                   named   build            900 '+rust'                           cargo test --locked --workspace --no-run
+step old                     named   build              1 '+rust'                           build_last_release
+step check                   second  build            180 '+rust +clippy'                   as_one_test scripts/check.sh --lints
+step js-tracer               weekly  build            300 '+rust'                           as_one_test scripts/check.sh --js-tracer
+
+step tab                     named   install          450 '+rust'                           build_tab
+step clients-install         named   install           10 ''                                install_clients
+step pip                     named   install            1 '+python'                         install_python_clients
+step recipes-install         named   install            1 ''                                scripts/npm_install.sh tests/recipes
+step npm-install             named   install            1 ''                                scripts/npm_install.sh tests/npm
+step projects-install        named   install           10 ''                                node tests/projects/install.mjs
+step peers-install           named   install            1 ''                                install_peers
+step lints                   second  install           30 '+python'                         scripts/lint.sh
+step notices                 named   install            1 '+rust'                           write_notices
+step site                    weekly  install           60 ''                                as_one_test scripts/site.sh
+step proxy                   named   install            1 ''                                install_proxies
+step promtool                named   install            1 ''                                install_tool promtool prometheus
+step browser                 named   install            1 ''                                install_browser
+
+step unit                    preview alone            120 'build +rust'                     rust_tests --exclude simulator --lib --
+step kills                   preview alone             60 "$clients +rust"                  test_kills
+step seeds                   preview alone             30 'build +rust'                     test_first_seeds
+step rust                    second  alone           1350 "$clients proxy +rust"            test_rust
+step upgrade                 second  alone             20 'build old +rust'                 test_upgrade
+step page                    second  alone            290 "$projects browser proxy ~chromium retry" node tests/clients/page/run.mjs
+step tabs                    second  alone            170 "$clients tab browser ~chromium retry" test_tabs
+step machines                turns   alone             45 "$clients pip proxy"              node tests/clients/machines/run.mjs
+step web3-own                turns   alone             50 "$clients pip retry"              test_clients three web3_integration
+step arm64                   weekly  alone           3000 "$projects pip +rust"             scripts/test_system.sh arm64
+step windows                 weekly  alone           3000 "$projects pip arm64 +rust"       test_windows
+step pauses                  weekly  alone           1200 "$clients proxy +rust ~linux"     test_with_pauses
+step instructions            weekly  alone           3600 '+rust ~valgrind'                 env PRALINE= scripts/bench.sh --instructions
+step sweeps                  weekly  alone            600 'build +rust'                     test_whole_simulator
+
+step fork-seeds              weekly  shared           190 'build +rust'                     test_fork_seeds
+step projects-on-three       second  shared:projects   30 "$projects"                       node tests/projects/run.mjs three
+step drop-in                 second  shared:projects  500 "$projects recipes-install retry" test_drop_in
+step projects-on-one         turns   shared:projects   30 "$projects retry"                 node tests/projects/run.mjs one
+step clients-on-three        first   shared           170 "$clients pip"                    test_clients three
+step wheel                   second  shared           300 "$clients notices +python retry"  tests/python/run.sh
+step plugin                  second  shared           300 "$peers retry"                    test_files plugin/{test,failures.test}.mjs
+step like                    second  shared           250 "$peers retry"                    test_files like/{test,{options,habits,answers}.test}.mjs
+step npm                     second  shared           200 'build tab npm-install notices +python retry' test_npm
+step stand-ins               second  shared           140 "$peers retry"                    test_stand_ins
+step go                      second  shared:go        150 "$clients ~go"                    tests/go/run.sh
+step java                    second  shared            60 "$clients ~java"                  tests/java/run.sh
+step alerts                  second  shared             5 'build promtool ~promtool retry'  test_folder tests/clients/machines
+step script                  second  shared             5 ''                                test_folder tests/scripts
+step rustdoc                 turns   shared:cargo     200 '+rust'                           as_one_test scripts/check.sh --docs
+step features                turns   shared:cargo     200 '+rust'                           as_one_test scripts/check.sh --features
+step clients-on-branch       turns   shared           170 "$clients pip"                    test_clients branch
+step recipes                 turns   shared           120 "$clients pip recipes-install retry" node --test tests/recipes/recipes.test.mjs
+step measured                turns   shared           150 "$projects pip retry"             test_files measured/{test,builds.test}.mjs
+step month                   turns   shared            25 'build'                           scripts/bench.sh --month --short
+step clients-on-one          weekly  shared           200 "$clients pip retry"              test_clients one
+step clients-on-two-of-three weekly  shared           200 "$clients pip"                    test_clients two-of-three
+step clients-on-three-in-one weekly  shared            60 "$clients pip"                    test_clients three-in-one ethers
+step clients-on-anvil        named   shared           200 "$clients pip"                    test_clients anvil
+step geth-blocks             weekly  shared:go        900 "$clients ~go"                    tests/go/run.sh ./blocks -long
+step geth-answers            weekly  shared:go        300 "$clients ~go"                    tests/go/run.sh ./answers
+step geth-forks              weekly  shared:go        600 "$clients pip ~go"                test_geth_forks
+step offline                 weekly  shared           400 "$clients pip"                    as_one_test node tests/clients/offline.mjs
+step hardhats                weekly  shared           600 "$peers retry"                    test_older_hardhats
+step newest                  weekly  shared           600 "$projects +python"               scripts/test_newest.sh
+step accuracy                weekly  shared          1800 "$projects"                       test_accuracy
+
+step advisories              soak    alone             60 '+rust'                           as_one_test scripts/deny.sh advisories
+step endurance               soak    alone           5400 '+rust'                           as_one_test test_endurance
+step new-seeds               soak    alone           3600 '+rust'                           as_one_test test_new_seeds
+step many-chains             soak    alone            600 'build +rust'                     as_one_test test_many_chains
+step noise                   soak    alone            900 'build +rust'                     as_one_test test_random_requests
+step fuzz                    soak    alone           5400 '+rust'                           as_one_test fuzz
+step js-tracer-tests         soak    alone           1200 '+rust'                           as_one_test test_js_tracers
+step tools                   soak    alone           1200 'build +python'                   as_one_test scripts/test_tools.sh
+step install                 soak    alone           3000 '+rust +python'                   as_one_test scripts/test_install.sh
+step packages                soak    alone           4800 '+rust +python'                   as_one_test build_packages
+
+# Prints what this machine lacks of the optional tool $1.
+lacks() {
+    case $1 in
+    chromium) has_browser || echo 'Chromium or Chrome; CHROMIUM can name its path' ;;
+    promtool) command -v promtool >/dev/null || echo 'promtool, which comes with Prometheus' ;;
+    linux) [[ $(uname) == Linux ]] || echo Linux ;;
+    valgrind) command -v valgrind >/dev/null || echo valgrind ;;
+    go) scripts/prerequisites.sh go 2>/dev/null || echo 'Go 1.25 or later' ;;
+    java) scripts/prerequisites.sh java 2>/dev/null || echo 'JDK 17 or later, and Maven' ;;
+    esac
+}
+
+has_browser() { node -e "import('./tests/clients/lib/chromium.mjs').then(({ chromiumPath }) => chromiumPath())" 2>/dev/null; }
+
+# The binary then contains the node for tabs, as a released one does, and `tabs` checks its size.
+embed_release_tab() {
+    export PRALINE_TAB_PROFILE=tab
+    scripts/browser.sh --build-tab && export PRALINE_EMBED_TAB="$target/tab/web"
+}
+
+build_tab() { is_selected tab-release || PRALINE_TAB_PROFILE=tab-dev scripts/browser.sh --build-tab; }
+
+build_last_release() { [[ -n "${PRALINE_OLD:-}" ]] || scripts/old.sh --last >"$log/old"; }
+
+# The target directory keeps them for the packages, whose tests run side by side.
+write_notices() { scripts/package.sh notices "$log/notices"; }
+
+build_packages() { scripts/package.sh "$log/packages"; }
+
+# The contracts are compiled here, so that suites that run side by side only read them.
+install_clients() { scripts/npm_install.sh tests/clients && node tests/clients/lib/contracts.mjs >/dev/null; }
+
+install_peers() { scripts/npm_install.sh tests/projects/plugin && scripts/npm_install.sh tests/projects/like; }
+
+install_python_clients() {
+    local environment="$target/python" wanted=tests/clients/python/requirements.txt
+    if ! cmp -s "$wanted" "$environment/installed.txt"; then
+        rm -rf "$environment"
+        python3 -m venv "$environment" && "$environment/bin/pip" install --quiet --disable-pip-version-check -r "$wanted" &&
+            cp "$wanted" "$environment/installed.txt"
+    fi
+}
+
+install_tool() { unpack_tool "$@" || { echo "$1 is missing, so its tests cannot run" && may_skip; }; }
+
+install_proxies() {
+    install_tool curl && install_tool openssl && install_tool haproxy && install_tool nginx && install_tool ip iproute2
+}
+
+install_browser() { has_browser || ! may_install || install_packages chromium || may_skip; }
+
+test_kills() { rust_tests --test cluster -- replication::{crashes,majority,writes,membership}:: the_five_minutes_go_as_printed; }
+
+test_first_seeds() { PRALINE_SIM_SEEDS=${PRALINE_SIM_SEEDS:-0-20} rust_tests --test seeds -- no_seed_violates; }
+
+test_rust() {
+    local code=0
+    rust_tests -- --skip upgraded || code=1
+    # nextest does not run the examples in the documentation.
+    ! has_nextest || count_rust_tests cargo test --locked --workspace --no-fail-fast --doc || code=1
+    return $code
+}
+
+test_upgrade() { PRALINE_OLD="${PRALINE_OLD:-$(cat "$log/old")}" rust_tests -- upgraded; }
+
+# The tests that are left out bound a time, expect a particular leader, or run under job control,
+# which takes a pause for Ctrl-Z.
+test_with_pauses() {
+    cargo_wrapper='node scripts/pauses.mjs' rust_tests --test cluster -- --skip upgraded --skip replication::heartbeats:: \
+        --skip the_largest_write_keeps_the_leader --skip others_do_not_wait_for_a_slow_network \
+        --skip names_the_missing_members_at_once --skip cli::terminal:: --skip manual::readme::
+}
+
+test_whole_simulator() {
+    count_rust_tests env -u PRALINE_SIM_SAMPLE -u PRALINE_SIM_SEEDS cargo test --locked --no-fail-fast -p simulator
+}
+
+test_fork_seeds() { PRALINE_FORK_SEEDS=2000 count_rust_tests cargo test --locked -p praline-upstream completeness; }
+
+# With both steps, the two systems also exchange a directory.
+test_windows() { if is_selected arm64; then scripts/test_system.sh windows arm64; else scripts/test_system.sh windows; fi; }
+
+test_tabs() { PRALINE_TAB="$target/tab/web" node tests/clients/tab/run.mjs; }
+
+# The packed binary gets the node for tabs from a directory, unless it contains one.
+test_npm() {
+    [[ -n ${PRALINE_EMBED_TAB:-} ]] || local -x PRALINE_TAB="$target/tab/web"
+    node tests/npm/run.mjs
+}
+
+test_clients() { node tests/clients/run.mjs "$@"; }
+
+# Runs test files below tests/projects that start their own nodes.
+test_files() { node tests/projects/alone.mjs "$@"; }
+
+# Runs the files `*.test.mjs` of the directory $1.
+test_folder() {
+    node -e "import('./tests/clients/lib/runner.mjs').then(({ runFolder }) => runFolder('$1', '$step')).then(process.exit)"
+}
+
+test_drop_in() {
+    test_files drop-in.test.mjs stacks/test.mjs stacks/{lines,profile,remembered,sourcify,failures,vitest}.test.mjs \
+        coverage/{accuracy,values}.test.mjs guides/test.mjs
+}
+
+test_stand_ins() { scripts/npm_install.sh tests/npm/ganache && test_files ../npm/ganache/{api,install}.test.mjs; }
+
+test_older_hardhats() { node tests/projects/install.mjs plugin/versions && test_files plugin/versions/test.mjs; }
+
+test_geth_forks() {
+    local -x PRALINE_GETH="$target/gethnode"
+    CGO_ENABLED=0 go build -C tests/go -o "$PRALINE_GETH" ./cmd/gethnode &&
+        test_folder tests/clients/geth && test_clients archive-geth && test_clients pruned-geth
+}
+
+test_accuracy() {
+    local -x PRALINE_COVERAGE_BUILDS=plain,optimizer,viaIR
+    PRALINE_COVERAGE_SETS=tokens,governance,uniswap,accounts,solady,morpho,drawn-1,drawn-26,drawn-30,drawn-89 \
+        PRALINE_COVERAGE_ROUNDS=4 test_files coverage/{accuracy,values}.test.mjs &&
+        PRALINE_COVERAGE_SETS=pools,misleading,variables-2,variables-9,variables-11,flow-1142 test_files coverage/values.test.mjs
+}
+
+test_endurance() {
+    PRALINE_LOAD_SECONDS=1800 cargo test --locked --release --test cluster -- --ignored --test-threads 1 \
+        endurance fifty_leaders away_for_ten a_thousand_reverts
+}
+
+# Each run of the workflow has other seeds. Those from 1,000,000 have named chains.
+test_new_seeds() {
+    local plain=$((${GITHUB_RUN_NUMBER:-1} * 5000)) named=$((1000000 + ${GITHUB_RUN_NUMBER:-1} * 1000))
+    PRALINE_SIM_SEEDS=$plain-$((plain + 5000)),$named-$((named + 1000)) cargo test --locked --release -p simulator --test seeds
+}
+
+test_many_chains() { PRALINE_MANY_CHAINS=1 cargo test --locked --test cluster chains::durability; }
+
+test_random_requests() { PRALINE_NOISE_SECONDS=900 cargo test --locked -p praline-rpc noise_for_long -- --ignored; }
+
+test_js_tracers() {
+    cargo test --locked -p praline-chain -p praline-chain-runs -p praline-rpc --features praline-chain/js-tracer,praline-rpc/js-tracer
+}
+
+fuzz() { cargo install --locked cargo-fuzz && scripts/fuzz.sh 300; }
