@@ -1,6 +1,8 @@
 //! Defines the interface to the upstream network from which a chain forks.
 
 mod base;
+mod history;
+mod pages;
 mod portion;
 mod worth;
 
@@ -14,6 +16,10 @@ use serde::{Deserialize, Serialize};
 use std::{fmt, time::Duration};
 
 pub use base::with_first_facts;
+#[doc(hidden)]
+pub use history::{AskProvider, HistoryProof};
+#[doc(hidden)]
+pub use pages::PageSize;
 pub use portion::Portion;
 #[doc(hidden)]
 pub use worth::Worth;

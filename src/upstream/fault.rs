@@ -114,16 +114,12 @@ impl Fault {
     }
 }
 
-/// Returns whether a server has refused a search because of its size.
-pub(crate) fn asks_for_less(error: &praline_replica::upstream::UpstreamError) -> bool {
-    error.refusal().is_some_and(|message| {
-        (says(message, TOO_LARGE) || says(message, LIMIT) || says(message, &["range"]))
-            && !says(message, NO_STATE)
-    })
-}
-
 /// Returns whether a message has one of some phrases.
 pub(crate) fn says(message: &str, phrases: &[&str]) -> bool {
+    #[cfg(test)]
+    if crate::tests::simulated::IGNORES_PHRASES.get() {
+        return false;
+    }
     let words = message.to_lowercase();
     phrases.iter().any(|known| words.contains(known))
 }

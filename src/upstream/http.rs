@@ -144,6 +144,10 @@ impl Http {
 
     /// Posts JSON and returns the whole response.
     pub(crate) async fn post(&self, body: Bytes) -> Result<HttpResponse, TransportError> {
+        #[cfg(test)]
+        if let Some(provider) = crate::tests::simulated::provider_at(&self.url) {
+            return provider.respond(&body).await;
+        }
         let request = |client: &Client, url| {
             let request = client.post(url).body(body.clone());
             request.header(header::CONTENT_TYPE, "application/json")

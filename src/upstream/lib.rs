@@ -43,8 +43,8 @@ use praline_chain::{
     ForkBase, ForkChoices, ForkPoint,
     facts::{FactKey, Facts},
 };
-use praline_replica::upstream::{ForkTarget, Upstream, UpstreamError, Worth};
-use race::Gaps;
+use praline_replica::upstream::{ForkTarget, HistoryProof, Upstream, UpstreamError, Worth};
+use race::HEAD_START;
 use rpc::{Endpoint, Need, RpcCall};
 use searches::{Search, Searches};
 use sourcify::Sourcify;
@@ -56,6 +56,7 @@ use std::{
     },
     time::Duration,
 };
+use tokio::time::timeout;
 
 pub use http::tls_config;
 pub use url::{BadUrl, UpstreamUrl};
@@ -159,17 +160,8 @@ impl Client {
             sourcify,
             ..Self::default()
         };
-        let last = urls.len().saturating_sub(1);
-        let list = urls.into_iter().enumerate().map(|(index, url)| {
-            // A server with a fallback is retried only once.
-            let retries = if index == last { u32::MAX } else { 1 };
-            let options = Options {
-                retries: client.options.retries.min(retries),
-                ..client.options.clone()
-            };
-            Arc::new(Endpoint::new(url, options))
-        });
-        let list = list.collect();
+        let endpoint = |url| Arc::new(Endpoint::new(url, client.options.clone()));
+        let list = urls.into_iter().map(endpoint).collect();
         client.change(|endpoints| endpoints.list = list);
         client
     }
@@ -227,14 +219,10 @@ impl Client {
     async fn find(&self, target: ForkTarget) -> Result<ForkBase, UpstreamError> {
         let Some(url) = &target.url else {
             return self
-                .try_each(
-                    None,
-                    |_| Gaps::None,
-                    |endpoint| {
-                        let target = target.clone();
-                        Box::pin(async move { start::find(&endpoint, target).await })
-                    },
-                )
+                .try_each(None, |endpoint| {
+                    let target = target.clone();
+                    Box::pin(async move { start::find(&endpoint, target).await })
+                })
                 .await
                 .map(|(base, _)| base);
         };
@@ -290,11 +278,9 @@ impl Client {
             return Ok(Facts::default());
         }
         let keys = &[&wanted[..], likely].concat();
-        let read = self.try_each(
-            Some(at),
-            |_| Gaps::None,
-            |endpoint| Box::pin(async move { state::facts(&endpoint, at, keys).await }),
-        );
+        let read = self.try_each(Some(at), |endpoint| {
+            Box::pin(async move { state::facts(&endpoint, at, keys).await })
+        });
         let (facts, endpoint) = read.await?;
         if let Some(cache) = self.cache_for(&endpoint).await {
             cache.add(facts.clone(), wanted).await;
@@ -330,42 +316,33 @@ impl Client {
             remember(&response);
             return Ok(response);
         }
-        let asked = self.try_each(
-            Some(at),
-            |(_, gaps): &(String, Gaps)| *gaps,
-            |endpoint| {
-                Box::pin(async move {
-                    // The request names blocks by number, so a single server may have another network's.
-                    start::check(&endpoint, at).await?;
-                    let mut block = None;
-                    let response = endpoint.forward(call.clone(), at, &mut block).await;
-                    if response
-                        .as_ref()
-                        .err()
-                        .is_none_or(|error| Worth::of_error(error) != Worth::Refusal)
-                    {
-                        state::check_again(&endpoint, at, block).await?;
-                    }
-                    response.map(|json| {
-                        let gaps = match Worth::of_result(&call.method, json.get(), at) {
-                            Worth::Final if json.get().starts_with('[') => Gaps::Possible,
-                            Worth::Final => Gaps::None,
-                            _ => Gaps::Likely,
-                        };
-                        (json.get().to_owned(), gaps)
-                    })
-                })
-            },
-        );
-        let ((response, gaps), endpoint) = asked.await?;
+        let had_failed = trusted.outage.is_on();
+        let asked = self.try_each(Some(at), |endpoint| {
+            let trusted = Arc::clone(&trusted);
+            Box::pin(async move { endpoint.complete_answer(call, at, &trusted).await })
+        });
+        let (response, endpoint) = asked.await?;
+        let response = response?;
         if !Arc::ptr_eq(&endpoint, &trusted) {
+            // Behind a load balancer, the proof may come from another node than the list. So the
+            // list is not kept, and the first server is preferred as soon as it is back.
+            let may_have_gaps = HistoryProof::is_needed(&call.method, &response);
             self.untrusted_answers
-                .fetch_add((gaps > Gaps::None).into(), Relaxed);
+                .fetch_add(may_have_gaps.into(), Relaxed);
+            if may_have_gaps
+                && had_failed
+                && trusted.works_now().await
+                && let Ok(Ok(Ok(own))) =
+                    timeout(HEAD_START, trusted.complete_answer(call, at, &trusted)).await
+            {
+                trusted.outage.end();
+                return Ok(own);
+            }
             return Ok(response);
         }
         remember(&response);
         if is_cached
-            && gaps < Gaps::Likely
+            && Worth::of_result(&call.method, &response, at) == Worth::Final
             && let Some(cache) = self.cache_for(&endpoint).await
         {
             cache.add_response(at.hash, key, response.clone()).await;

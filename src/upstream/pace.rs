@@ -10,15 +10,15 @@ use tokio::{sync::Mutex, time::Instant};
 pub(crate) struct Pace(Mutex<Option<Instant>>);
 
 impl Pace {
-    /// Waits until a request may begin, and delays the next one by `interval`.
-    pub(crate) async fn wait(&self, interval: Duration) {
+    /// Waits until a request may begin, and delays the next one by the interval of that moment.
+    pub(crate) async fn wait(&self, interval: impl Fn() -> Duration) {
         let mut next = self.0.lock().await;
         let now = Instant::now();
         let at = next.unwrap_or(now).max(now);
         if at > now {
             tokio::time::sleep_until(at).await;
         }
-        *next = Some(at + interval);
+        *next = Some(at + interval());
     }
 }
 
@@ -30,9 +30,9 @@ mod tests {
     #[tokio::test]
     async fn a_dropped_request_takes_no_time_slot() {
         let (pace, interval) = (Pace::default(), Duration::from_hours(1));
-        pace.wait(interval).await;
+        pace.wait(|| interval).await;
         let next = *pace.0.lock().await;
-        assert!(pace.wait(interval).now_or_never().is_none());
+        assert!(pace.wait(|| interval).now_or_never().is_none());
         assert_eq!(*pace.0.lock().await, next);
     }
 }

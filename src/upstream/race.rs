@@ -1,43 +1,29 @@
 //! Asks the servers of a network in turn, and chooses among their answers.
 //!
-//! Availability decides who is asked first: a server that has failed waits at the end. Trust
-//! decides whose answer counts, and always follows a server's *rank* in the user's list.
+//! A server that has failed is asked last. Only complete results take part in the race, so its
+//! timers and its order decide how soon an answer comes, and never what it contains.
 
-use super::{Client, fault::asks_for_less, outage::probe_if_due, rpc::Endpoint, start};
+use super::{Client, outage::probe_if_due, rpc::Endpoint, start};
 use futures::{StreamExt as _, future::BoxFuture, stream::FuturesUnordered};
 use praline_chain::ForkPoint;
-use praline_replica::upstream::{UpstreamError, Worth};
+use praline_replica::upstream::UpstreamError;
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
     time::Duration,
 };
+use tokio::time::timeout;
 
 /// The time after which the next server is asked beside a silent one. Clients give up long before
 /// a request times out.
 pub(crate) const HEAD_START: Duration = Duration::from_secs(4);
 
-/// What a result from a fallback may lack, from the best case to the worst.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Gaps {
-    /// Every server that has the result gives the same one.
-    None,
-    /// It is a list, from which a pruned node leaves out items without a sign.
-    Possible,
-    /// It is [doubtful](Worth::Doubtful).
-    Likely,
-}
-
 impl Client {
-    /// Returns the best answer, with the server that gave it. A server without the block of the
-    /// fork is skipped.
-    ///
-    /// A refusal counts only if no server does better. A fallback's result that may have gaps first
-    /// gives the servers that could do better another [`HEAD_START`].
+    /// Returns the first answer, with the server that gave it. A server without the block of the
+    /// fork is skipped. `ask` wraps an error in `Ok` if no other server should be waited for.
     pub(crate) async fn try_each<'a, T>(
         &'a self,
         at: Option<ForkPoint>,
-        gaps_of: impl Fn(&T) -> Gaps,
         ask: impl Fn(Arc<Endpoint>) -> BoxFuture<'a, Result<T, UpstreamError>>,
     ) -> Result<(T, Arc<Endpoint>), UpstreamError> {
         let (ask, ranked) = (&ask, &self.ranked()?);
@@ -56,49 +42,30 @@ impl Client {
         let mut unasked: Vec<usize> = (0..ranked.len()).collect();
         unasked.sort_by_cached_key(|rank| ranked[*rank].outage.is_on());
         let (mut running, mut silent) = (FuturesUnordered::new(), BTreeSet::new());
-        let (mut candidates, mut errors) = (BTreeMap::new(), BTreeMap::new());
+        let (mut errors, mut unasked) = (BTreeMap::new(), unasked.into_iter());
         let (winner, answer) = loop {
-            let best = candidates.keys().next().copied();
-            let may_do_better =
-                |rank: &usize| best.is_none_or(|best| (Gaps::Possible, *rank) < best);
-            if let Some(next) = unasked.iter().position(may_do_better) {
-                silent.insert(unasked[next]);
-                running.push(attempt(unasked.remove(next)));
-            }
-            let is_open = silent.iter().any(may_do_better);
-            let answered = if is_open {
-                tokio::time::timeout(HEAD_START, running.next())
-                    .await
-                    .ok()
-                    .flatten()
+            let answered = if let Some(rank) = unasked.next() {
+                silent.insert(rank);
+                running.push(attempt(rank));
+                tokio::select! {
+                    biased;
+                    _ = timeout(HEAD_START, ranked[rank].failed_again.notified()) => continue,
+                    answered = running.next() => answered,
+                }
             } else {
-                None
+                running.next().await
             };
             let Some((rank, answer)) = answered else {
-                match candidates.pop_first() {
-                    Some(((_, rank), result)) => break (rank, Ok(result)),
-                    None if is_open => continue,
-                    None => return Err(combined(errors, ranked)),
-                }
+                return Err(combined(errors, ranked));
             };
             silent.remove(&rank);
             match answer {
-                Ok(result) if rank > 0 && gaps_of(&result) > Gaps::None => {
-                    candidates.insert((gaps_of(&result), rank), result);
-                }
-                // The caller divides a search that is too large for the most trusted server that
-                // responds. A fallback might return only the part that it has.
-                Err(error) if asks_for_less(&error) && may_win_alone(rank, &silent, best) => {
-                    break (rank, Err(error));
-                }
-                Err(error) if Worth::of_error(&error) == Worth::Refusal => {
-                    errors.insert(rank, error);
-                }
-                answer => break (rank, answer),
-            }
+                Ok(answer) => break (rank, answer),
+                Err(error) => errors.insert(rank, error),
+            };
         };
         ranked[winner].outage.end();
-        let slow = UpstreamError::Failed("it is slow to respond".to_owned());
+        let slow = UpstreamError::Failed("it has not answered in time".to_owned());
         errors.extend(silent.range(..winner).map(|rank| (*rank, slow.clone())));
         // A server that has refused one method may be the best one for others.
         for (rank, error) in errors {
@@ -106,16 +73,11 @@ impl Client {
                 tracing::warn!(host = %ranked[rank].url, %error, "a server of the upstream network has failed; the others are asked first until it is back");
             }
         }
-        for rank in unasked.into_iter().filter(|rank| *rank < winner) {
+        for rank in unasked.filter(|rank| *rank < winner) {
             probe_if_due(&ranked[rank], at);
         }
-        answer.map(|result| (result, Arc::clone(&ranked[winner])))
+        Ok((answer, Arc::clone(&ranked[winner])))
     }
-}
-
-/// Returns whether no more trusted server has answered, or is still being waited for.
-fn may_win_alone(rank: usize, silent: &BTreeSet<usize>, best: Option<(Gaps, usize)>) -> bool {
-    silent.range(..rank).next().is_none() && best.is_none_or(|(_, other)| rank < other)
 }
 
 /// Returns the error that names each server. It has the code of the most trusted refusal, if there

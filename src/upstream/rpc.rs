@@ -14,6 +14,7 @@ mod forward;
 mod identity;
 mod merge;
 mod recent;
+mod search;
 mod tries;
 
 use super::{
@@ -31,7 +32,7 @@ use alloy::primitives::{B256, Bytes, bytes};
 use futures::{StreamExt as _, future::BoxFuture, stream::FuturesUnordered};
 use merge::OpenRequests;
 use parking_lot::Mutex;
-use praline_replica::upstream::{Portion, UpstreamError};
+use praline_replica::upstream::{HistoryProof, Portion, UpstreamError};
 use recent::RecentBlock;
 use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
@@ -42,7 +43,10 @@ use std::{
     },
     time::Duration,
 };
-use tokio::{sync::Semaphore, task::JoinSet};
+use tokio::{
+    sync::{Notify, Semaphore},
+    task::JoinSet,
+};
 use tries::Tries;
 
 pub(crate) use identity::Identity;
@@ -101,6 +105,10 @@ pub(crate) struct Endpoint {
     pub(crate) url: UpstreamUrl,
     pub(crate) options: Options,
     pub(crate) outage: Outage,
+    /// Tells that a retry has failed too, so that the next server is asked meanwhile.
+    pub(crate) failed_again: Notify,
+    history: HistoryProof,
+    searches: search::SearchLimits,
     /// Whether a closed port is tried again before the first answer. A configured server may start
     /// together with this node, but a client that names one waits for the response.
     pub(crate) may_start_late: bool,
@@ -157,6 +165,9 @@ impl Endpoint {
             url,
             options,
             outage: Outage::default(),
+            failed_again: Notify::new(),
+            history: HistoryProof::default(),
+            searches: search::SearchLimits::default(),
             may_start_late: true,
             sockets: Arc::default(),
             pace: Arc::default(),
@@ -401,7 +412,7 @@ impl Endpoint {
         let (pace, interval) = (Arc::clone(&self.pace), self.options.request_interval);
         async move {
             if let Some(interval) = interval {
-                pace.wait(interval).await;
+                pace.wait(|| interval).await;
             }
             // The semaphore is never closed.
             let _permit = permits.acquire().await;

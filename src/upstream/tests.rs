@@ -1,11 +1,13 @@
 #![allow(clippy::unwrap_used)]
 
 mod ancestors;
+mod completeness;
 mod failover;
 mod headers;
 mod limits;
 mod providers;
 mod sharing;
+pub(crate) mod simulated;
 mod transport;
 mod urls;
 

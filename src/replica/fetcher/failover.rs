@@ -3,11 +3,14 @@
 //! The member that has served the last query of this fork comes first, then this member, then the others. A member
 //! that is not known to work gets [`HEDGE_DELAY`] before the next one is asked, too. So a URL that hangs delays one
 //! query, not each query by all its timeouts.
+//!
+//! The first member that has a URL, beginning with this one, is trusted. Any other member's
+//! provider is a fallback, and must prove that its answer is complete.
 
-use super::{Fetcher, MEMBER_LIMIT};
+use super::{Fetcher, MEMBER_LIMIT, unexpected_response};
 use crate::{
     message::{self, UpstreamQuery, UpstreamResponse},
-    upstream::{UpstreamError, Worth},
+    upstream::{HistoryProof, UpstreamError, Worth},
 };
 use futures::{
     FutureExt as _, StreamExt as _,
@@ -17,18 +20,23 @@ use futures::{
 use parking_lot::Mutex;
 use praline_chain::ForkPoint;
 use praline_types::MemberId;
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 /// The time after which a query also goes to the next member.
 const HEDGE_DELAY: Duration = Duration::from_secs(3);
 
 /// The member whose URL has last served a fork.
 #[derive(Debug, Default)]
-pub(crate) struct LastServer(Mutex<Option<(ForkPoint, MemberId)>>);
+pub(crate) struct LastServer {
+    member: Mutex<Option<(ForkPoint, MemberId)>>,
+    /// The members that have said that they have no URL when last asked.
+    without_url: Mutex<BTreeSet<MemberId>>,
+    history: HistoryProof,
+}
 
 impl LastServer {
     pub(super) fn of(&self, at: ForkPoint) -> Option<MemberId> {
-        let last = *self.0.lock();
+        let last = *self.member.lock();
         last.filter(|(fork, _)| *fork == at).map(|(_, id)| id)
     }
 }
@@ -52,11 +60,14 @@ impl Fetcher {
         }
         let mut members = members.into_iter();
         let (mut running, mut failure) = (FuturesUnordered::new(), UpstreamError::NoUrl);
-        let mut refusal = None;
+        let (mut refusal, mut has_own_failure) = (None, false);
         loop {
             // Most members have the same provider, so a refusal only waits for those that were asked before.
             let next = members.next().filter(|_| refusal.is_none());
-            running.extend(next.map(|id| self.ask(id, &query).map(move |result| (id, result))));
+            running.extend(next.map(|id| {
+                self.ask_for_complete(id, &query)
+                    .map(move |result| (id, result))
+            }));
             let hedge = if members.len() > 0 && next != last_server {
                 self.environment.sleep(HEDGE_DELAY)
             } else {
@@ -73,7 +84,12 @@ impl Fetcher {
             };
             match result {
                 Err(UpstreamError::NoUrl) => {}
-                Err(error @ UpstreamError::Failed(_)) => failure = error,
+                // This member's own failure says more than a fallback's.
+                Err(UpstreamError::Failed(_)) if has_own_failure => {}
+                Err(error @ UpstreamError::Failed(_)) => {
+                    has_own_failure = Some(id) == own && matches!(query, UpstreamQuery::Call(..));
+                    failure = error;
+                }
                 // A forwarded call may revert, but a server that refuses to read state does not work.
                 Err(error) if matches!(query, UpstreamQuery::Facts(..)) => failure = error,
                 Err(error) if Worth::of_error(&error) == Worth::Refusal && !running.is_empty() => {
@@ -84,7 +100,7 @@ impl Fetcher {
                     return Ok(response);
                 }
                 result => {
-                    *self.last_server.0.lock() = at.map(|at| (at, id));
+                    *self.last_server.member.lock() = at.map(|at| (at, id));
                     return result;
                 }
             }
@@ -99,6 +115,48 @@ impl Fetcher {
             )),
             error => error,
         })
+    }
+
+    /// Sends a query to one member, and fails if it is a fallback whose answer may have gaps.
+    async fn ask_for_complete(
+        &self,
+        id: MemberId,
+        query: &UpstreamQuery,
+    ) -> Option<Result<UpstreamResponse, UpstreamError>> {
+        let response = self.ask(id, query).await;
+        if id == self.log.id() {
+            return response;
+        }
+        let is_fallback = {
+            let (others, mut without_url) = (self.others(), self.last_server.without_url.lock());
+            match &response {
+                Some(Err(UpstreamError::NoUrl)) => without_url.insert(id),
+                _ => without_url.remove(&id),
+            };
+            let has_url = |other: &MemberId| *other < id && !without_url.contains(other);
+            self.own().is_some() || others.iter().any(has_url)
+        };
+        if is_fallback
+            && let UpstreamQuery::Call(at, method, params) = query
+            && let Some(Ok(UpstreamResponse::Call(json))) = &response
+        {
+            let ask = |method: &'static str, params: serde_json::Value| {
+                let query = UpstreamQuery::Call(*at, method.to_owned(), params.to_string());
+                let asked = async move {
+                    match self.ask(id, &query).await.ok_or(UpstreamError::NoUrl)?? {
+                        UpstreamResponse::Call(json) => Ok(json),
+                        _ => Err(unexpected_response()),
+                    }
+                };
+                asked.boxed()
+            };
+            let history = &self.last_server.history;
+            if let Err(error) = history.check(&ask, *at, method, params, json).await {
+                let reason = format!("the provider of member {id} cannot be used: {error}");
+                return Some(Err(UpstreamError::Failed(reason)));
+            }
+        }
+        response
     }
 
     /// Sends a query to one member. Returns `None` if that does not respond.

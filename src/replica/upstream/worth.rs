@@ -43,13 +43,8 @@ impl Worth {
     /// Judges a result about the blocks up to `at`.
     pub fn of_result(method: &str, json: &str, at: ForkPoint) -> Self {
         let is_doubtful = match json.as_bytes().first() {
-            // reth and Erigon have returned an empty list for pruned logs, and geth puts a tracer's timeout into its list.
-            Some(b'[') => serde_json::from_str::<Vec<Signs<'_>>>(json).is_ok_and(|items| {
-                items.is_empty()
-                    || items
-                        .iter()
-                        .any(|item| item.error.is_some() && item.kind.is_none())
-            }),
+            // reth and Erigon have returned an empty list for pruned logs.
+            Some(b'[') => json[1..].trim() == "]" || Self::has_failed_item(json),
             // A lookup by hash may find a pending or a later transaction.
             Some(b'{') => {
                 let signs: Signs<'_> = serde_json::from_str(json).unwrap_or_default();
@@ -67,6 +62,13 @@ impl Worth {
         } else {
             Self::Final
         }
+    }
+
+    /// Returns whether a list has an error in place of an item, as after a tracer's timeout.
+    #[doc(hidden)]
+    pub fn has_failed_item(json: &str) -> bool {
+        let is_failure = |item: &Signs<'_>| item.error.is_some() && item.kind.is_none();
+        serde_json::from_str::<Vec<Signs<'_>>>(json).is_ok_and(|items| items.iter().any(is_failure))
     }
 
     /// Judges an error. Only a revert is an answer of the chain itself.

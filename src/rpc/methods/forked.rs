@@ -16,7 +16,6 @@ mod accounts;
 mod blocks;
 pub(crate) mod logs;
 mod network;
-mod pages;
 mod traces;
 
 use super::table::{Concurrency, Method, Reach};

@@ -1,35 +1,87 @@
 //! Forwards a client's call, for which an error can be the correct response.
 //!
-//! An unrecognized error is passed on if the server handles a simple call and then returns an error again.
+//! An unrecognized error is passed on if it occurs again between two simple calls that work.
 
-use super::{Endpoint, NO_VALUE, RpcCall, dropped, null, tries::Tries};
+use super::{Endpoint, NO_VALUE, RpcCall, dropped, null, search::range_of, tries::Tries};
 use crate::{
     batch::Reply,
     fault::{Fault, Kind, NO_BLOCK, says},
+    race::HEAD_START,
+    start, state,
 };
 use alloy::primitives::{B256, U64};
+use futures::FutureExt as _;
 use praline_chain::ForkPoint;
-use praline_replica::upstream::UpstreamError;
-use serde::Deserialize;
-use serde_json::{json, value::RawValue};
+use praline_replica::upstream::{UpstreamError, Worth};
+use serde_json::{Value, json, value::RawValue};
 use std::sync::atomic::Ordering::Relaxed;
+use tokio::time::timeout;
 
 /// The number of blocks by which a server behind a load balancer may lag.
 const LAG_BLOCKS_MAX: u64 = 1_000;
-/// The code of a search that is to be divided (EIP-1474: "limit exceeded").
-const LIMIT_EXCEEDED: i64 = -32005;
 
 impl Endpoint {
-    /// Returns the response to a call about blocks up to `at`. A search of several blocks that fails while the server
-    /// works is refused at once, so that the caller divides it. `block` gets the block at the number of `at`, if
-    /// the server has returned it together with the response.
+    /// Returns this server's answer if it counts: a complete result, a revert, or the refusal of a
+    /// search that is to be divided. `trusted` is the user's first server, which needs no proof.
+    pub(crate) async fn complete_answer(
+        &self,
+        call: &RpcCall,
+        at: ForkPoint,
+        trusted: &Self,
+    ) -> Result<Result<String, UpstreamError>, UpstreamError> {
+        // The request names blocks by number, so a single server may have another network's.
+        start::check(self, at).await?;
+        let mut block = None;
+        let answer = self.forward(call.clone(), at, &mut block).await;
+        let is_too_large = match (&answer, range_of(call)) {
+            (Ok(_), _) => false,
+            (Err(error), None) if Worth::of_error(error) == Worth::Final => false,
+            (Err(error), Some((first, last))) if first < last && error.refusal().is_some() => true,
+            (Err(error), _) => return Err(error.clone()),
+        };
+        let answer = answer.map(|json| json.get().to_owned());
+        if !is_too_large {
+            state::check_again(self, at, block).await?;
+        }
+        if std::ptr::eq(self, trusted) {
+            return Ok(answer);
+        }
+        let ask = |method: &'static str, params: Value| {
+            let call = RpcCall::new(method, &params);
+            async move { Ok(self.forward(call, at, &mut None).await?.get().to_owned()) }.boxed()
+        };
+        // Dividing a search for a fallback only helps if its lists would count.
+        let result = answer
+            .as_deref()
+            .unwrap_or(if is_too_large { "[]" } else { "" });
+        let proof = self
+            .history
+            .check(&ask, at, &call.method, &call.params, result);
+        let unproven =
+            |error| UpstreamError::Failed(format!("{} cannot be used: {error}", self.url));
+        proof.await.map_err(unproven)?;
+        // The first server may search more blocks at once, so it is waited for while it works.
+        let is_waited_for = is_too_large && !trusted.outage.is_on() && trusted.works_now().await;
+        if is_waited_for {
+            answer.map(Ok)
+        } else {
+            Ok(answer)
+        }
+    }
+
+    /// Returns the response to a call about blocks up to `at`. `block` gets the block at the number
+    /// of `at`, if the server has returned it together with the response.
     pub(crate) async fn forward(
         &self,
         call: RpcCall,
         at: ForkPoint,
         block: &mut Option<Box<RawValue>>,
     ) -> Result<Box<RawValue>, UpstreamError> {
-        let (is_divisible, exists) = (is_divisible(&call), names_recent_block(&call, at));
+        if let Some(range) = range_of(&call) {
+            let logs = self.search(&call, range, at, block).await?;
+            return self.with_recent_logs(&call, logs, at).await;
+        }
+        let exists = names_recent_block(&call, at);
         let mut tries = Tries::new(self);
         let mut has_worked = false;
         let mut first = self.send_with_block(&call, at).await;
@@ -56,40 +108,31 @@ impl Endpoint {
                 }
                 Ok(json) => {
                     self.record_success();
-                    let json = self.confirmed(&call, json).await?;
-                    return self.with_recent_logs(&call, json, at).await;
+                    return self.confirmed(&call, json).await;
                 }
                 Err(fault) => fault,
             };
-            let has_rpc_error = fault.error.is_some();
             // Most nodes have dropped the state of old blocks, so this is rarely a lag.
             if fault.kind == Kind::Behind && !says(&fault.reason, NO_BLOCK) {
                 fault.kind = Kind::Unknown;
             }
-            let is_unclear = match fault.kind {
-                Kind::Down | Kind::Denied | Kind::Behind => false,
-                Kind::Lasting => is_divisible && !has_rpc_error,
-                Kind::Limit | Kind::Slow => is_divisible,
-                Kind::Unknown => is_divisible || has_rpc_error,
-            };
-            if is_unclear {
-                if has_worked && has_rpc_error {
+            if fault.kind == Kind::Unknown && fault.error.is_some() {
+                // The simple call can use up a rate limit, so it also follows the repetition.
+                let had_worked = std::mem::replace(&mut has_worked, self.works().await);
+                if has_worked && had_worked {
                     return Err(self.error(&fault));
+                } else if has_worked {
+                    continue;
                 }
-                has_worked = self.works().await;
-                match (has_worked, is_divisible) {
-                    (true, true) => return Err(self.refusal(&fault)),
-                    (true, false) => continue,
-                    // The server is failing, so the error says nothing about this call.
-                    (false, _) => fault.error = None,
-                }
+                // The server is failing, so the error says nothing about this call.
+                fault.error = None;
             }
             tries.after_call(&fault).await?;
         }
     }
 
     /// Sends a call in one batch with a read of the fork's block. Returns `None` if the server may refuse batches.
-    async fn send_with_block(
+    pub(super) async fn send_with_block(
         &self,
         call: &RpcCall,
         at: ForkPoint,
@@ -113,34 +156,16 @@ impl Endpoint {
         replies.pop().unwrap_or_else(|| Ok(null()))
     }
 
+    /// Returns whether the server responds to a simple call within [`HEAD_START`].
+    pub(crate) async fn works_now(&self) -> bool {
+        timeout(HEAD_START, self.works()).await == Ok(true)
+    }
+
     /// Returns whether the server responds to a simple call.
     pub(crate) async fn works(&self) -> bool {
         let call = RpcCall::new("eth_blockNumber", &json!([]));
         self.send_one(&call).await.is_ok()
     }
-
-    fn refusal(&self, fault: &Fault) -> UpstreamError {
-        match self.error(fault) {
-            UpstreamError::Failed(message) => UpstreamError::Refused {
-                code: LIMIT_EXCEEDED,
-                message,
-            },
-            refusal => refusal,
-        }
-    }
-}
-
-/// Returns whether a call searches the logs of several blocks.
-fn is_divisible(call: &RpcCall) -> bool {
-    #[derive(Deserialize)]
-    #[serde(rename_all = "camelCase")]
-    struct Range {
-        from_block: U64,
-        to_block: U64,
-    }
-    call.method == "eth_getLogs"
-        && serde_json::from_str(&call.params)
-            .is_ok_and(|[range]: [Range; 1]| range.from_block < range.to_block)
 }
 
 /// Returns whether a call is about a whole block that exists, and that a lagging server may lack. With an index, `null`

@@ -43,8 +43,13 @@ impl<'a> Tries<'a> {
     /// Handles a request with some results. The other calls are sent at once, unless the provider requests a pause.
     pub(super) async fn after_progress(&self, fault: &Fault) {
         if fault.kind == Kind::Limit {
-            self.sleep(fault.after.unwrap_or(self.pause)).await;
+            self.pause(fault).await;
         }
+    }
+
+    /// Pauses without counting an attempt.
+    pub(super) async fn pause(&self, fault: &Fault) {
+        self.sleep(fault.after.unwrap_or(self.pause)).await;
     }
 
     /// Handles a batch without results. A smaller one is sent at once; only a timeout or a pause counts as an attempt.
@@ -94,6 +99,9 @@ impl<'a> Tries<'a> {
         if self.count > retries || is_absent || endpoint.is_failing.load(Relaxed) {
             endpoint.is_failing.fetch_or(!is_behind, Relaxed);
             return Err(self.last_error(fault));
+        }
+        if self.count >= 2 {
+            endpoint.failed_again.notify_waiters();
         }
         if self.count == 2 && !is_behind {
             let reason = endpoint.redacted(&fault.reason);

@@ -4,17 +4,17 @@ use super::*;
 use std::sync::atomic::AtomicU64;
 
 /// Seeded numbers (`SplitMix64`).
-struct Dice(AtomicU64);
+pub(super) struct Dice(pub(super) AtomicU64);
 
 impl Dice {
-    fn below(&self, bound: u64) -> u64 {
+    pub(super) fn below(&self, bound: u64) -> u64 {
         let mut value = self.0.fetch_add(0x9e37_79b9_7f4a_7c15, Ordering::Relaxed);
         value = (value ^ (value >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         value = (value ^ (value >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
         (value ^ (value >> 31)) % bound
     }
 
-    fn pick<T: Clone>(&self, list: &[T]) -> T {
+    pub(super) fn pick<T: Clone>(&self, list: &[T]) -> T {
         list[self.below(list.len() as u64) as usize].clone()
     }
 
@@ -164,19 +164,20 @@ async fn an_error_keeps_its_data() {
 }
 
 #[tokio::test]
-async fn a_wide_search_is_refused_at_once_in_any_form() {
+async fn a_wide_search_is_refused_in_any_form() {
     for form in 0..FORMS {
         let (client, seen) = server(Arc::new(move |_, request: &Value| {
-            if request["method"] == "eth_getLogs" {
+            if request["params"][0]["toBlock"] == "0x11" {
                 return refuse(form, &json!({"code": -32020, "message": "oops"}), request);
             }
-            (200, json!({"id": 0, "result": "0x11"}).to_string())
+            (200, json!({"id": 0, "result": []}).to_string())
         }))
         .await;
         let range = json!([{"fromBlock": "0x1", "toBlock": "0x11"}]);
         let error = forward(&client, "eth_getLogs", range).await.unwrap_err();
         assert!(error.refusal().is_some(), "form {form}: {error}");
-        assert_eq!(seen.lock().unwrap().len(), 2);
+        // Only after status 429 is the page repeated, before its first block is searched.
+        assert_eq!(seen.lock().unwrap().len(), if form == 5 { 4 } else { 2 });
     }
 }
 

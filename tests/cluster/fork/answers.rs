@@ -255,7 +255,7 @@ async fn a_fallback_does_not_overrule_a_slow_archive_node() {
 }
 
 #[tokio::test]
-async fn the_answers_of_a_pruned_fallback_end_with_the_outage() {
+async fn a_pruned_fallback_gives_no_partial_answer_in_an_outage() {
     let dir = tempfile::tempdir().unwrap();
     let (_network, port, mut origin, transaction) = network(dir.path()).await;
     let (archive, pruned) = (
@@ -271,7 +271,10 @@ async fn the_answers_of_a_pruned_fallback_end_with_the_outage() {
 
     let (_fork, mut node) = fork(dir.path(), &[archive.url(), pruned.url()], &[]).await;
     archive.cut();
-    assert_eq!(node.call("eth_getLogs", search).await, partial);
+    for (_, method, params) in reads(2, &transaction).into_iter().take(2) {
+        let error = node.error(method, params).await;
+        assert!(error.contains("may be pruned"), "{method}: {error}");
+    }
     let error = node.error("eth_getBalance", json!([account(9)])).await;
     assert!(
         error.contains(&archive.host()) && error.contains(&pruned.host()),
@@ -284,6 +287,21 @@ async fn the_answers_of_a_pruned_fallback_end_with_the_outage() {
             origin.call(method, params).await,
             "{method}"
         );
+    }
+}
+
+#[tokio::test]
+async fn a_complete_fallback_takes_over_in_an_outage() {
+    let dir = tempfile::tempdir().unwrap();
+    let (_network, port, mut origin, transaction) = network(dir.path()).await;
+    let first = provider(port, Client::Geth).await;
+    let fallback = provider(port, Client::Reth).await;
+    let (_fork, mut node) = fork(dir.path(), &[first.url(), fallback.url()], &[]).await;
+    first.cut();
+    let unknown = (false, "eth_getTransactionReceipt", json!([word(1)]));
+    for (_, method, params) in reads(2, &transaction).into_iter().chain([unknown]) {
+        let answer = node.call(method, params.clone()).await;
+        assert_eq!(answer, origin.call(method, params).await, "{method}");
     }
 }
 

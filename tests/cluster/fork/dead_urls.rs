@@ -1,6 +1,6 @@
 //! Tests the start of a fork by members of which only some have a URL that works.
 
-use super::{CANARY, Proxy, proxy::Delivery};
+use super::{CANARY, Proxy, clients::Client, proxy::Delivery};
 use crate::harness::{
     Cluster, Options, eventually,
     network::{FUNDED, HEIGHT, Network, STORE, stored, word},
@@ -84,6 +84,42 @@ async fn a_majority_with_failing_urls_waits_for_the_last_member() {
         cluster.nodes[node].ask("anvil_reset", reset).await;
         assert_forked(&mut cluster).await;
     }
+}
+
+#[tokio::test]
+async fn another_members_provider_must_show_that_it_has_the_logs() {
+    let mut cluster = planned_for_majority();
+    let network = Network::start(cluster.dir(), &[]).await;
+    let origin = crate::harness::node_at(network.url.rsplit_once(':').unwrap().1);
+    origin
+        .ask("eth_sendTransaction", json!([{"data": "0x5f5fa0"}]))
+        .await;
+    origin.ask("anvil_mine", json!([10])).await;
+    let search = json!([{"fromBlock": format!("{:#x}", HEIGHT + 1)}]);
+    let (own, foreign) = (proxy(&network).await, proxy(&network).await);
+    launch(&mut cluster, 0, &own.url());
+    launch(&mut cluster, 1, &foreign.url());
+    launch(&mut cluster, 2, &foreign.url());
+    assert_forked(&mut cluster).await;
+    own.cut();
+    Client::Reth.serve(&foreign, || true);
+    let error = cluster.nodes[0]
+        .call("eth_getLogs", search.clone())
+        .await
+        .unwrap_err();
+    assert!(error.to_string().contains(&own.host()), "{error}");
+
+    // The members have kept the pruned provider's pages under its URL.
+    let complete = proxy(&network).await;
+    cluster.nodes[2].kill().await;
+    launch(&mut cluster, 2, &complete.url());
+    cluster.nodes[2].until_listening().await;
+    let logs = origin.ask("eth_getLogs", search.clone()).await;
+    let is_complete = async || {
+        let found = cluster.nodes[0].call("eth_getLogs", search.clone()).await;
+        found.inspect(|found| assert_eq!(*found, logs)).is_ok()
+    };
+    assert!(eventually(is_complete).await);
 }
 
 /// The requests of the first two members would time out after ten minutes.

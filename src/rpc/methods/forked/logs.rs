@@ -4,10 +4,7 @@
 //!
 //! *Invariant.* Either all logs are found, or the call fails.
 
-use super::{
-    network::{fork_of, hex, is_before},
-    pages::PageSize,
-};
+use super::network::{fork_of, hex, is_before};
 use crate::{
     context::call::Call,
     protocol::{
@@ -20,7 +17,7 @@ use crate::{
 use alloy::eips::{BlockId, BlockNumberOrTag};
 use futures::future::join_all;
 use praline_chain::view::View;
-use praline_replica::upstream::{Portion, UpstreamError};
+use praline_replica::upstream::{PageSize, UpstreamError};
 use praline_types::Reservation;
 use serde_json::{Value, json};
 use std::{sync::Arc, time::Duration};
@@ -28,8 +25,6 @@ use std::{sync::Arc, time::Duration};
 /// After this many requests, the provider's range limit is known well enough to reject a search that would need too
 /// many.
 const TRIAL_REQUESTS: u64 = 64;
-/// The number of pages that travel at once, unless the provider limits the rate of requests.
-const PARALLEL_PAGES: u64 = 8;
 /// The pause between two reports on a long search.
 const PROGRESS_PAUSE: Duration = Duration::from_secs(3);
 
@@ -113,7 +108,7 @@ async fn within(
 ) -> Result<(Json, Option<Reservation>), RpcError> {
     let limit = call.node.limits.fork_log_requests(call.group());
     let (mut found, mut counted) = (Json::raw("[]"), None);
-    let (mut size, mut parallel) = (PageSize::new(), Portion::new(PARALLEL_PAGES));
+    let mut size = PageSize::default();
     let (mut from, mut sent, mut widest) = (first, 0, 1);
     let mut reported_at = call.node.host.uptime();
     while from <= last {
@@ -135,29 +130,13 @@ async fn within(
                  requests; a later `fromBlock` needs fewer"
             );
         }
-        let (blocks, count) = (
-            size.next(),
-            if size.is_settled() {
-                parallel.size().min(left)
-            } else {
-                1
-            },
-        );
-        let starts = (0..count).map(|index| from.saturating_add(blocks.saturating_mul(index)));
-        let pages: Vec<_> = starts
-            .take_while(|start| *start <= last)
-            .map(|start| (start, start.saturating_add(blocks - 1).min(last)))
-            .collect();
+        let mut pages = size.next_pages(from, last);
+        pages.truncate(left as usize);
         let answers = join_all(pages.iter().map(|page| ask_page(call, filter, *page))).await;
-        let count = pages.len() as u64;
-        sent += count;
+        sent += pages.len() as u64;
         for ((start, end), answer) in pages.into_iter().zip(answers) {
             let Some(logs) = answer? else {
-                // Only a page that has travelled alone shows whether its size was the reason.
-                match count {
-                    1 => size.note_refusal(end - start + 1),
-                    _ => parallel.refused(count),
-                }
+                size.note_refusal(end - start + 1);
                 break;
             };
             found = joined(found, logs);
@@ -170,7 +149,6 @@ async fn within(
                 found.as_bytes().len(),
             )?);
             size.note_answer(end - start + 1);
-            parallel.answered(1);
             (from, widest) = (end + 1, widest.max(end - start + 1));
         }
     }
