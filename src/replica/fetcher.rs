@@ -174,9 +174,19 @@ impl Fetcher {
             return Ok(Facts::default());
         }
         match self.query(at, UpstreamQuery::Facts(at, keys)).await? {
-            UpstreamResponse::Facts(facts) => Ok(facts),
+            UpstreamResponse::Facts(facts) => Ok(self.with_marked_precompiles(facts)),
             _ => Err(unexpected_response()),
         }
+    }
+
+    /// Marks the network's own precompiles, and warns, because a contract may hide their errors.
+    fn with_marked_precompiles(&self, mut facts: Facts) -> Facts {
+        if let Some(fork) = self.shared.head().fork() {
+            for message in fork.mark_own_precompiles(&mut facts) {
+                tracing::warn!("{message}");
+            }
+        }
+        facts
     }
 
     /// Returns the present fork with all its facts, if an offline cluster can serve `target` with
@@ -273,7 +283,7 @@ impl Fetcher {
         if let Some(own) = self.own().filter(|_| call.is_some()) {
             let cached = own.cached_facts(at, wanted.iter().copied().collect()).await;
             if is_progress(&chain, &cached) {
-                return Ok(vec![cached]);
+                return Ok(vec![self.with_marked_precompiles(cached)]);
             }
         }
         let hint = async { self.predict(at, call?).await };

@@ -17,6 +17,7 @@ mod delays;
 mod failures;
 mod logs;
 mod mocks;
+mod precompiles;
 mod proxy;
 mod purity;
 mod round_trips;

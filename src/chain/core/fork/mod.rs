@@ -12,6 +12,7 @@
 mod base;
 mod genesis;
 mod network;
+mod own_precompiles;
 pub mod refresh;
 mod replay;
 #[cfg(test)]

@@ -15,7 +15,7 @@ use std::fmt;
 
 /// The chain ids of anvil and Hardhat, and of ganache and geth.
 const DEV_CHAINS: [u64; 2] = [31_337, 1_337];
-const BASE: [u64; 2] = [8_453, 84_532];
+pub(super) const BASE: [u64; 2] = [8_453, 84_532];
 /// Mantle and Celo with their test networks, which come from the OP Stack and have fees of their own.
 const OWN_FEES: [u64; 4] = [5_000, 5_003, 42_220, 11_142_220];
 const ARBITRUM: [u64; 3] = [42_161, 42_170, 421_614];
@@ -167,7 +167,7 @@ impl UpstreamBlock<'_> {
         } else if matches!(family, Family::Arbitrum(_)) {
             "Arbitrum's Stylus contracts, its gas for L1 and its precompiles other than ArbSys's block numbers and version are not emulated: calls of them fail, and transactions use less gas than there"
         } else if BASE.contains(id) {
-            "Base's native tokens (B20) and its other precompiles are not emulated: calls of them fail or return nothing"
+            "Base's native tokens (B20) and its other precompiles are not emulated: calls of them revert, unless you mock them"
         } else if OWN_FEES.contains(id) {
             "this network's own fees and types of transactions are not emulated: the fork has Ethereum's"
         } else if family.has_deposits()
@@ -177,7 +177,10 @@ impl UpstreamBlock<'_> {
         {
             "the date of Karst on this network is unknown, so the fork has the rules that its header shows; if the network has Osaka, add `--hardfork osaka`"
         } else {
-            return None;
+            return Some(format!(
+                "{}'s own precompiles are not emulated: calls of them revert, unless you mock them",
+                super::own_precompiles::Network::with_id(*id)?.name
+            ));
         };
         Some(lacking.to_owned())
     }
