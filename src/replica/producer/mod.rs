@@ -98,14 +98,7 @@ pub(super) fn start(
         environment: environment.clone(),
         shared,
         build_ms: config.timeout_ms / BUILD_SHARE,
-        outcome_ms: if config.members.len() > 1 {
-            config
-                .timeout_ms
-                .saturating_mul(2)
-                .max(prune::OUTCOME_MS_MIN)
-        } else {
-            0
-        },
+        outcome_ms: prune::OUTCOME_MS_MIN.max(config.timeout_ms.saturating_mul(2)),
         limits: Arc::clone(&config.limits),
         tip: None,
         in_flight: FuturesUnordered::new(),

@@ -184,17 +184,10 @@ impl Producer {
         }
     }
 
-    /// Drops the outcomes of requests that no one repeats any more, if the chain is bounded or
-    /// memory is tight.
+    /// Drops the outcomes of old requests, if the user has bounded the chain's history. A shortage
+    /// of memory drops none, because they keep a retry from paying twice.
     pub(super) async fn drop_outcomes_if_due(&mut self) {
-        let is_wanted = || {
-            self.shared.kept_history().blocks.is_some()
-                || self
-                    .environment
-                    .memory()
-                    .is_some_and(|memory| memory.is_tight())
-        };
-        if self.tip.is_none() || !is_wanted() {
+        if self.tip.is_none() || self.shared.kept_history().blocks.is_none() {
             return self.pruning.outcomes.clear();
         }
         let (now_ms, marks) = (self.environment.monotonic_ms(), &mut self.pruning.outcomes);

@@ -1,4 +1,4 @@
-//! Lets a proxy repeat an HTTP request at another member.
+//! Lets a client or a proxy repeat an HTTP request, also at another member.
 //!
 //! *Invariants.* Requests with the same `Idempotency-Key` and the same calls have one effect. A request gets the status that
 //! asks for a repetition only if that cannot double an effect.
@@ -14,7 +14,7 @@ use praline_chain::{
 use praline_types::RequestId;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
 
-/// One HTTP request to a member of a cluster.
+/// One HTTP request that may be repeated.
 #[derive(Debug, Default)]
 pub(crate) struct Attempt {
     key: Option<Vec<u8>>,

@@ -38,14 +38,10 @@ pub(super) async fn respond(
     link: &Link,
 ) -> Response<Parts> {
     let (limits, memory) = (&endpoint.node().limits, shared.incoming(caller));
-    let attempt = endpoint.node().peers().and_then(|_| {
-        let key = request
-            .headers()
-            .get(IDEMPOTENCY_KEY)
-            .map(HeaderValue::as_bytes)
-            .filter(|key| !key.is_empty());
-        (key.is_some() || caller.is_forwarded).then(|| Arc::new(Attempt::new(key)))
-    });
+    let key = request.headers().get(IDEMPOTENCY_KEY);
+    let key = key.map(HeaderValue::as_bytes).filter(|key| !key.is_empty());
+    let may_move = caller.is_forwarded && endpoint.node().peers().is_some();
+    let attempt = (key.is_some() || may_move).then(|| Arc::new(Attempt::new(key)));
     let (body, _room) = match read_body(request.into_body(), memory, limits).await {
         Ok(whole) => whole,
         Err(response) => return response,
