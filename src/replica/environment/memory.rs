@@ -5,6 +5,8 @@ use std::fmt;
 
 /// The memory that stays free for requests, checkpoints and backups, unless a quarter of the limit is more.
 const RESERVE_BYTES: u64 = 256 << 20;
+/// With this much room, memory is not tight, however large the limit is.
+const AMPLE_BYTES: u64 = 512 << 20;
 
 /// The memory of a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -12,7 +14,7 @@ const RESERVE_BYTES: u64 = 256 << 20;
 pub struct MemoryUse {
     /// The bytes that it uses.
     pub used: u64,
-    /// The bytes at which the system would stop it.
+    /// The bytes at which the system would stop it, after what other programs have taken.
     pub limit: u64,
 }
 
@@ -27,9 +29,19 @@ impl MemoryUse {
         self.limit - RESERVE_BYTES.clamp(self.limit / 4, self.limit / 2)
     }
 
+    /// Returns the bytes by which the process may grow before writes are refused.
+    #[doc(hidden)]
+    pub fn room(&self) -> u64 {
+        self.usable().saturating_sub(self.used)
+    }
+
+    fn tight_room(&self) -> u64 {
+        AMPLE_BYTES.min(self.usable() / 4)
+    }
+
     /// Returns whether everything that is only kept for speed should be freed.
     pub fn is_tight(&self) -> bool {
-        self.used >= self.usable() / 4 * 3
+        self.room() <= self.tight_room()
     }
 
     /// Returns whether no chain may grow.
@@ -45,7 +57,7 @@ impl MemoryUse {
         } else {
             "is close to"
         };
-        (self.used >= self.usable() / 8 * 7).then(|| {
+        (self.room() <= self.tight_room() / 2).then(|| {
             format!(
                 "the node's memory {state} {} MiB, and beyond that it refuses writes that add data; its limit is {} MiB",
                 self.usable() >> 20,

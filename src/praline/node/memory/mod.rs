@@ -52,7 +52,9 @@ pub(super) fn scale_defaults(config: &mut Config, members: usize) {
         members: members as u64,
         ..Gauge::default()
     };
-    let limit = in_use().map_or(LIMITS.lowest, |memory| memory.limit);
+    // The first measurement sets the shares of caches and traces.
+    in_use();
+    let limit = LIMITS.lowest;
     let chains_share = if limit < SMALL_PROCESS_BYTES {
         SMALL_CHAINS_SHARE
     } else {
@@ -113,8 +115,7 @@ impl Gauge {
             tracing::warn!("{warning}");
             self.warned = Some(now);
         }
-        let room = memory.usable().saturating_sub(memory.used);
-        let valid = Duration::from_millis((room / GROWTH_BYTES_PER_MS).clamp(20, 1_000));
+        let valid = Duration::from_millis((memory.room() / GROWTH_BYTES_PER_MS).clamp(20, 1_000));
         self.last = Some((memory, now + valid));
         Some(memory)
     }

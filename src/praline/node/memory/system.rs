@@ -43,7 +43,13 @@ impl MemoryLimits {
                 let limits = files
                     .iter()
                     .filter_map(|file| read(&dir.join(file))?.trim().parse::<u64>().ok());
-                let limit = limits.min().filter(|limit| *limit < machine);
+                // A container cannot see the groups above its own, such as a task's on ECS.
+                let inherited = read(&dir.join("memory.stat"))
+                    .and_then(|stat| number_after("hierarchical_memory_limit", &stat));
+                let limit = limits
+                    .chain(inherited)
+                    .min()
+                    .filter(|limit| *limit < machine);
                 groups.extend(limit.map(|limit| (limit, dir.join("memory.stat"))));
             }
         }
@@ -54,7 +60,7 @@ impl MemoryLimits {
         }
     }
 
-    /// Returns the usage that leaves as much room below the lowest limit as the fullest scope has.
+    /// Returns the usage and the limit in the scope that leaves this process the least room.
     /// The system can drop the pages of files on a disk, so those never count.
     pub(super) fn measure(&self, read: ReadFile<'_>) -> Option<MemoryUse> {
         let status = read(Path::new("/proc/self/status"))?;
@@ -65,11 +71,11 @@ impl MemoryLimits {
             .groups
             .iter()
             .filter_map(|(limit, file)| Some(in_group(&read(file)?, *limit, resident)));
-        let used = groups
+        let own = MemoryUse::new(under_ulimit(&status, resident, usable), self.lowest);
+        groups
             .chain(machine)
-            .map(|scope| (usable + scope.used).saturating_sub(scope.usable()))
-            .fold(under_ulimit(&status, resident, usable), u64::max);
-        Some(MemoryUse::new(used, self.lowest))
+            .chain([own])
+            .min_by_key(MemoryUse::room)
     }
 }
 
@@ -186,20 +192,65 @@ mod tests {
 
     #[test]
     fn files_on_tmpfs_and_other_programs_count_in_the_scope_of_their_limit() {
-        for (programs, tmpfs, used) in [(100, 0, 100), (100, 150, 250), (300, 0, 200)] {
+        for (programs, tmpfs, figures) in [
+            (100, 0, (100, 512)),
+            (100, 150, (250, 512)),
+            (300, 0, (100, 312)),
+        ] {
             let (limit, programs, tmpfs) = ((512 * MIB).to_string(), programs * MIB, tmpfs * MIB);
             let stat = format!("inactive_anon 1\nanon {programs}\nfile {limit}\nshmem {tmpfs}\n");
             let files = [("memory.max", limit.clone()), ("memory.stat", stat)];
-            assert_eq!(measured("0::/", &files, 1948).0, used);
+            assert_eq!(measured("0::/", &files, 1948), figures);
             let stat = format!("shmem 0\ntotal_rss {programs}\ntotal_shmem {tmpfs}\n");
             let files = [
                 ("memory/memory.limit_in_bytes", limit),
                 ("memory/memory.stat", stat),
             ];
-            assert_eq!(measured("4:memory:/", &files, 1948).0, used);
+            assert_eq!(measured("4:memory:/", &files, 1948), figures);
         }
-        let is_full =
-            |available| MemoryUse::new(measured("", &[], available).0 * MIB, 2048 * MIB).is_full();
-        assert!(is_full(90) && !is_full(300));
+    }
+
+    #[test]
+    fn a_limit_of_a_hidden_parent_group_counts() {
+        let stat = format!("hierarchical_memory_limit {}\n", 512 * MIB);
+        let files = [("memory/memory.stat", stat)];
+        assert_eq!(measured("4:memory:/ecs/task/1", &files, 1948), (100, 512));
+    }
+
+    #[test]
+    fn a_busy_machine_is_judged_by_the_bytes_that_are_left() {
+        for (total, available, resident, expected) in [
+            (65_536, 7_000, 14, "ample"),
+            (16_384, 3_500, 14, "ample"),
+            (16_384, 1_900, 14, "ample"),
+            (65_536, 20_000, 40_000, "ample"),
+            (2_048, 300, 100, "ample"),
+            (65_536, 110, 100, "tight"),
+            (65_536, 90, 100, "full"),
+        ] {
+            let read = |path: &Path| match path.to_str()? {
+                "/proc/meminfo" => Some(format!(
+                    "MemTotal: {} kB\nMemAvailable: {} kB\nSwapFree: 0 kB\n",
+                    total << 10,
+                    available << 10
+                )),
+                "/proc/self/status" => Some(format!("RssAnon: {} kB\n", resident << 10)),
+                _ => None,
+            };
+            let memory = MemoryLimits::find(&read)
+                .measure(&read)
+                .expect("it has a status");
+            assert_eq!(
+                memory,
+                MemoryUse::new(resident * MIB, (resident + available) * MIB)
+            );
+            let state = match (memory.is_tight(), memory.warning(), memory.is_full()) {
+                (false, None, false) => "ample",
+                (true, Some(_), false) => "tight",
+                (true, Some(_), true) => "full",
+                _ => "mixed",
+            };
+            assert_eq!(state, expected, "{memory}");
+        }
     }
 }
