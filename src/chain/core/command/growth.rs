@@ -5,7 +5,7 @@
 
 #![deny(clippy::wildcard_enum_match_arm)]
 
-use super::{Cheat, Command, Extension, Intent, Write, ruled::Subject};
+use super::{Cheat, Command, Extension, Intent, Rule, Write, ruled::Subject};
 use crate::{archive::ContractsChange, catalogue::CatalogueChange, chaos::ChaosStep};
 
 /// What a client's command does to the size of a chain.
@@ -101,6 +101,13 @@ fn of_cheat(cheat: &Cheat) -> Growth {
 fn of_extension(extension: &Extension) -> Growth {
     match extension {
         Extension::Ruled(ruled) => match &ruled.subject {
+            // The blocks that follow would be refused after the cheat has taken effect.
+            Subject::Write(Write::Cheat(Cheat::SetAutomine { enabled: true }))
+                if ruled.rules.contains(&Rule::ThenMinesPool)
+                    || ruled.rules.contains(&Rule::ResumesMining) =>
+            {
+                Growth::Adds
+            }
             Subject::Write(write) => of_write(write),
             Subject::AccountCheats(_) | Subject::Chaos(_) => Growth::Adds,
         },

@@ -75,7 +75,7 @@ impl RuledCommand {
                 (Rule::UnlessMined(hash), _) if (moment.is_mined)(*hash) => {
                     return Err(Rejection::AlreadyKnown);
                 }
-                (Rule::Resends { price, gas }, _) => {
+                (Rule::Resends { price, gas }, []) => {
                     if let Some(Write::Unsigned(request)) = command.transaction_mut() {
                         **request = chain.resent(request, *price, *gas)?;
                     }
@@ -85,7 +85,7 @@ impl RuledCommand {
                     check_later(chain, *timestamp)?;
                 }
                 (Rule::AddsToSlots, cheats) => add_to_slots(chain, cheats)?,
-                (Rule::ZeroIntervalKeepsStep | Rule::FirstBlockAtOnce, _) => {
+                (Rule::ZeroIntervalKeepsStep | Rule::FirstBlockAtOnce, []) => {
                     self.time_blocks(&mut command, moment)?;
                 }
                 (Rule::KeepsOtherMiningMode, [cheat]) => keep_other_mode(chain, cheat),
@@ -117,7 +117,12 @@ impl RuledCommand {
                     | Rule::AnswersWithTimeOffset,
                     _,
                 ) => continues = true,
-                _ => {}
+                (Rule::UnlessMined(_), _) | (Rule::ThenMinesPool, [_]) => {}
+                _ => {
+                    return Err(Rejection::InvalidValue(format!(
+                        "the rule {rule:?} does not fit its command, which is a bug in Praline"
+                    )));
+                }
             }
         }
         let command = command.with_rules(send_rules);
@@ -318,5 +323,43 @@ fn time_offset(chain: &Chain) -> i128 {
     match settings.block_timestamp_interval.and(head.increased_to) {
         Some(time) => i128::from(time) - i128::from(head.header.timestamp),
         None => settings.time_offset_seconds,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{command::Growth, spec::Hardfork, testing::spec};
+
+    fn automine_with(rule: Rule) -> Command {
+        Command::from(Write::Cheat(Cheat::SetAutomine { enabled: true })).with_rules(vec![rule])
+    }
+
+    #[test]
+    fn a_rule_on_the_wrong_command_is_refused() {
+        let moment = Moment {
+            chain: &Chain::genesis(spec(Hardfork::LATEST)).0,
+            now_ms: 0,
+            request: None,
+            earlier: &[],
+            is_mined: &|_| false,
+        };
+        assert!(automine_with(Rule::ThenMinesPool).next_step(moment).is_ok());
+        assert!(
+            automine_with(Rule::NeedsLaterTimestamp)
+                .next_step(moment)
+                .is_err()
+        );
+    }
+
+    #[test]
+    fn the_blocks_that_a_rule_mines_count_as_growth() {
+        for (rule, growth) in [
+            (Rule::ThenMinesPool, Growth::Adds),
+            (Rule::ResumesMining, Growth::Adds),
+            (Rule::KeepsOtherMiningMode, Growth::Neutral),
+        ] {
+            assert_eq!(automine_with(rule).growth(), growth);
+        }
     }
 }
