@@ -226,6 +226,7 @@ impl Applier {
             .newly_executable(&self.shared.head(), &admitted, &changes)
             .map_err(fatal)?;
         self.shared.show(&chain, &changes.blocks, &answers);
+        self.shared.show_failures(&chain, &changes.blocks, &answers);
         let entry = *chain.last_entry();
         let is_new = entry.index != self.shared.head().last_entry().index;
         let removals = removal_events(&chain, &answers, removed, removes_pruned);

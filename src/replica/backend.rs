@@ -373,6 +373,14 @@ impl Backend for Replica {
         self.0.shared.observed.set(observer);
     }
 
+    fn watch_failures(&self) -> Option<Arc<crate::failure_watch::FailureWatch>> {
+        Some(self.0.shared.failure_watches.begin())
+    }
+
+    fn has_member_before(&self, protocol: u32) -> BoxFuture<'_, bool> {
+        Box::pin(async move { !self.0.log.members_before(protocol).await.is_empty() })
+    }
+
     fn ask_observer(
         &self,
         member: MemberId,

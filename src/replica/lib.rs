@@ -21,6 +21,8 @@ pub mod chaos;
 mod config;
 mod contact;
 pub mod environment;
+#[doc(hidden)]
+pub mod failure_watch;
 pub mod faults;
 mod fetcher;
 pub mod log;

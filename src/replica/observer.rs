@@ -95,25 +95,36 @@ impl Shared {
             }
         }
         for block in blocks {
-            let indexes = self.observed.take_own(block);
-            if indexes.is_empty() {
-                continue;
-            }
-            let (before, version) = (self.head(), block.version.saturating_sub(1));
-            let state = if before.version() == version {
-                Ok(before.state().clone())
-            } else {
-                self.archive.rewind(after.state(), after.version(), version)
-            };
-            match state {
-                Ok(state) => observer.mined(Mined {
-                    block: Arc::clone(block),
-                    indexes,
-                    state,
-                    view: View::new(Arc::clone(after), Arc::clone(&self.archive), 0),
-                }),
-                Err(error) => tracing::warn!(%error, "cannot measure a block"),
+            if let Some(mined) = self.mined(after, block, self.observed.take_own(block)) {
+                observer.mined(mined);
             }
         }
+    }
+
+    /// Keeps what is needed to run some transactions of a new block again, if there are any.
+    pub(crate) fn mined(
+        &self,
+        after: &Arc<Chain>,
+        block: &Arc<BlockRecord>,
+        indexes: Vec<usize>,
+    ) -> Option<Mined> {
+        if indexes.is_empty() {
+            return None;
+        }
+        let (before, version) = (self.head(), block.version.saturating_sub(1));
+        let state = if before.version() == version {
+            before.state().clone()
+        } else {
+            self.archive
+                .rewind(after.state(), after.version(), version)
+                .inspect_err(|error| tracing::warn!(%error, "cannot read the state before a block"))
+                .ok()?
+        };
+        Some(Mined {
+            block: Arc::clone(block),
+            indexes,
+            state,
+            view: View::new(Arc::clone(after), Arc::clone(&self.archive), 0),
+        })
     }
 }

@@ -115,6 +115,7 @@ pub(super) struct Shared {
     pub(super) settled: Progress,
     pub(super) chaos_urls: crate::chaos::ChaosUrls,
     pub(super) observed: crate::observer::Observed,
+    pub(crate) failure_watches: crate::failure_watch::FailureWatches,
     /// The members in this process; see [`crate::Replica::join`].
     pub(super) siblings: OnceLock<Siblings>,
     /// The contact with the other members; a branch and a single node have none.
@@ -179,6 +180,7 @@ impl Shared {
             settled: Progress::default(),
             chaos_urls: crate::chaos::ChaosUrls::default(),
             observed: crate::observer::Observed::default(),
+            failure_watches: crate::failure_watch::FailureWatches::default(),
             siblings: OnceLock::new(),
             contact: OnceLock::new(),
             listener: OnceLock::new(),

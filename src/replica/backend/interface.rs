@@ -142,6 +142,16 @@ pub trait Backend: Send + Sync + fmt::Debug + 'static {
     fn observe(&self, observer: Weak<dyn Observer>) {
         drop(observer);
     }
+    /// Begins to collect the failed transactions that this node applies, if the backend can.
+    #[doc(hidden)]
+    fn watch_failures(&self) -> Option<Arc<crate::failure_watch::FailureWatch>> {
+        None
+    }
+    /// Returns whether a member runs a version from before this protocol.
+    #[doc(hidden)]
+    fn has_member_before(&self, _protocol: u32) -> BoxFuture<'_, bool> {
+        Box::pin(async { false })
+    }
     /// Sends a message to the observer of another member, which first applies what this one has. The response is
     /// empty if the member has no observer, and `None` if it does not respond within `limit`.
     fn ask_observer(

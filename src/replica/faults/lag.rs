@@ -175,6 +175,14 @@ impl Backend for LaggingBackend {
         self.inner.observe(observer);
     }
 
+    fn watch_failures(&self) -> Option<Arc<crate::failure_watch::FailureWatch>> {
+        self.inner.watch_failures()
+    }
+
+    fn has_member_before(&self, protocol: u32) -> BoxFuture<'_, bool> {
+        self.inner.has_member_before(protocol)
+    }
+
     fn ask_observer(
         &self,
         member: MemberId,

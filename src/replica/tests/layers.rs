@@ -19,7 +19,13 @@ const LAYERS: [&[&str]; 6] = [
     &["certificate", "contact", "members", "pace", "policy"],
     // The applied chain.
     &[
-        "applier", "observer", "peers", "shared", "siblings", "snapshot",
+        "applier",
+        "failure_watch",
+        "observer",
+        "peers",
+        "shared",
+        "siblings",
+        "snapshot",
     ],
     // The ways of a write and of a read.
     &["fetcher", "producer", "read_index", "router"],

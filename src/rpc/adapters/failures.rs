@@ -4,45 +4,142 @@ use super::{ganache, ganache6};
 use crate::{
     context::{
         call::Call,
-        failures::{failure_of, with_cause},
+        failures::shown_cause,
+        traces::{on_state, run_traced, with_block},
     },
     protocol::{
         error::{ErrorProfile, Failures, RpcError},
-        format::Json,
+        like::Like,
     },
 };
-use alloy::primitives::B256;
+use praline_chain::{
+    block::BlockRecord,
+    command::Outcome,
+    evm::trace::{TraceLimits, TracedBlock, failed_run, failure::transaction_failure},
+    view::View,
+};
+use praline_replica::failure_watch::FailureWatch;
+use praline_solidity::explain;
+use std::sync::Arc;
 
-const SENDING_METHODS: [&str; 3] = [
-    "eth_sendRawTransaction",
-    "eth_sendTransaction",
-    "eth_sendUnsignedTransaction",
-];
-
-/// Checks the transaction whose hash is the `result` of a call.
-pub(super) async fn check_sent(call: &Call, result: &Json) -> Result<(), RpcError> {
-    if call.node.failures != Failures::InReceipts
-        && SENDING_METHODS.contains(&call.method)
-        && let Ok(hash) = serde_json::from_slice(result.as_bytes())
-    {
-        Box::pin(check_mined(call, hash)).await?;
-    }
-    Ok(())
+/// Returns whether a call fails if a transaction that it mines fails.
+pub(super) fn are_reported(call: &Call) -> bool {
+    let node = &call.node;
+    node.failures != Failures::InReceipts
+        && match call.method {
+            "eth_sendRawTransaction" | "eth_sendTransaction" | "eth_sendUnsignedTransaction" => {
+                true
+            }
+            "personal_sendTransaction" => node.like_older_release,
+            "evm_mine" | "miner_start" => {
+                node.failures == Failures::AsGanache && node.like == Some(Like::Ganache)
+            }
+            _ => false,
+        }
 }
 
-pub(super) async fn check_mined(call: &Call, hash: B256) -> Result<(), RpcError> {
-    let Some(failure) = failure_of(call, hash).await? else {
+/// Fails with the first failed transaction of a write. `watch` must be older than the write.
+pub(super) async fn check_write(
+    call: &Call,
+    outcome: Outcome,
+    watch: Option<Arc<FailureWatch>>,
+) -> Result<(), RpcError> {
+    let own_call = call.clone();
+    let Some(blocks) = watch.and_then(|watch| watch.failures_up_to(&outcome)) else {
+        return run_traced(call, None, move |view, limits, _| {
+            let Some((record, index)) = find_stored_failure(view, &outcome)? else {
+                return Ok(());
+            };
+            with_block(view, &record, |block| {
+                report(&own_call, view, block, index, limits)
+            })
+        })
+        .await;
+    };
+    let mut failures = blocks.into_iter();
+    let Some((index, mined)) =
+        failures.find_map(|mined| Some((first_failure(&mined.block, &outcome)?, mined)))
+    else {
         return Ok(());
     };
-    let error = match call.node.failures {
-        Failures::AsGanache if call.node.like_older_release => {
+    run_traced(call, None, move |_, limits, _| {
+        on_state(&mined.view, &mined.block, None, &mined.state, |block| {
+            report(&own_call, &mined.view, block, index, limits)
+        })
+    })
+    .await
+}
+
+/// Returns the index of a block's first failed transaction that belongs to a write.
+fn first_failure(block: &BlockRecord, outcome: &Outcome) -> Option<usize> {
+    let mut all = block.transactions.iter().zip(&block.receipts);
+    all.position(|(transaction, record)| {
+        !record.receipt.status()
+            && match outcome {
+                Outcome::Transaction(hash) => transaction.hash() == hash,
+                Outcome::Mined { first, last } => (*first..=*last).contains(&block.header.number),
+                _ => false,
+            }
+    })
+}
+
+/// Looks up a write that this call has not seen happen, such as that of an earlier attempt.
+fn find_stored_failure(
+    view: &View,
+    outcome: &Outcome,
+) -> Result<Option<(Arc<BlockRecord>, usize)>, RpcError> {
+    let removed = || {
+        RpcError::server(
+            "the write has happened, but whether its transaction has succeeded is unknown, because \
+             a revert or pruning has removed it since",
+        )
+    };
+    let failure_in =
+        |block: Arc<BlockRecord>| first_failure(&block, outcome).map(|index| (block, index));
+    match *outcome {
+        Outcome::Transaction(hash) if view.chain().pool().get(&hash).is_none() => {
+            return Ok(failure_in(view.transaction(hash)?.ok_or_else(removed)?.0));
+        }
+        Outcome::Mined { first, last } => {
+            for number in first..=last {
+                let block = view.block(number.into())?.ok_or_else(removed)?;
+                if block.transactions.is_empty() {
+                    break;
+                }
+                if let Some(failure) = failure_in(block) {
+                    return Ok(Some(failure));
+                }
+            }
+        }
+        _ => {}
+    }
+    Ok(None)
+}
+
+/// Runs a failed transaction again, and returns the imitated node's error for it.
+fn report(
+    call: &Call,
+    view: &View,
+    block: &TracedBlock<'_>,
+    index: usize,
+    limits: TraceLimits<'_>,
+) -> Result<(), RpcError> {
+    let (node, hash) = (&call.node, *block.transactions[index].hash());
+    let failure = transaction_failure(block, index, limits)?
+        .ok_or_else(|| RpcError::server(format!("transaction {hash} has failed")))?;
+    let error = match node.failures {
+        Failures::AsGanache if node.like_older_release => {
             ganache6::errors::runtime_error(hash, &failure)
         }
         Failures::AsGanache => ganache::errors::runtime_error(Some(hash), &failure),
         Failures::AsHardhat | Failures::InReceipts => RpcError::failed(&failure),
     };
-    Err(match call.node.errors {
-        ErrorProfile::Hardhat => with_cause(call, hash, error).await,
-        _ => error,
-    })
+    if node.errors == ErrorProfile::Hardhat
+        && node.contracts.may_know()
+        && let Ok(Some(frame)) = failed_run::of_transaction(block, index, limits)
+    {
+        let trace = explain(&frame, &call.lookup().project(view));
+        return Err(error.explained(shown_cause(call, trace), None));
+    }
+    Err(error)
 }

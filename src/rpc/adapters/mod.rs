@@ -32,7 +32,7 @@ use crate::{
 use exchange::Exchange;
 use futures::{FutureExt as _, future::BoxFuture};
 use persona::{OWN, Persona};
-use praline_chain::spec::habits::Habits;
+use praline_chain::{command::Outcome, spec::habits::Habits};
 
 /// A function that stands around a method.
 type Translation = fn(Exchange<'_>) -> BoxFuture<'_, RpcResult>;
@@ -97,6 +97,7 @@ async fn imitate(method: &Method, mut call: Call, params: Option<&str>) -> RpcRe
         .row(|persona| persona.rules, name)
         .unwrap_or(persona.send_rules)
         .into();
+    let watch = failures::are_reported(&call).then(|| call.backend.watch_failures());
     let original = Exchange::new(method, call, params);
     let result = match persona.row(|persona| persona.translations, name) {
         Some(translate) => translate(original.clone()).await,
@@ -111,7 +112,13 @@ async fn imitate(method: &Method, mut call: Call, params: Option<&str>) -> RpcRe
         };
         wording.map_or(error, |(code, message)| RpcError::worded(code, message))
     })?;
-    failures::check_sent(&original.call, &result).await?;
+    if let Some(watch) = watch {
+        // A repeated send returns its hash without a write.
+        let sent = serde_json::from_slice(result.as_bytes()).map(Outcome::Transaction);
+        if let Some(outcome) = sent.ok().or_else(|| original.call.outcome()) {
+            Box::pin(failures::check_write(&original.call, outcome, watch)).await?;
+        }
+    }
     Ok(result)
 }
 

@@ -119,7 +119,7 @@ async fn report_failure(
 }
 
 /// Returns the cause for the caller's error. Without the right to names, it is what the data alone says.
-fn shown_cause(call: &Call, trace: StackTrace) -> Cause {
+pub(crate) fn shown_cause(call: &Call, trace: StackTrace) -> Cause {
     match trace.cause {
         Cause::CustomError { .. } if !call.may_read_names() => Cause::of_revert(&trace.data),
         cause => cause,
@@ -144,17 +144,6 @@ pub(crate) fn estimate_of(
         ..TracedCall::default()
     };
     (call.node.contracts.may_know() && request.gas.is_none()).then(|| Arc::new(traced()))
-}
-
-/// Adds the cause to the error of a mined transaction.
-pub(crate) async fn with_cause(call: &Call, hash: B256, error: RpcError) -> RpcError {
-    if !call.node.contracts.may_know() {
-        return error;
-    }
-    match of_transaction(call, hash).await {
-        Ok(Some(trace)) => error.explained(shown_cause(call, trace), None),
-        _ => error,
-    }
 }
 
 /// Returns how a mined transaction failed; `None` if it succeeded or is not mined.

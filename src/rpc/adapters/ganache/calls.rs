@@ -1,17 +1,13 @@
 //! Translates the parameters and results in which ganache differs.
 
 use crate::{
-    adapters::{Exchange, Translation, failures, persona::ByMethod, translations},
+    adapters::{Exchange, Translation, persona::ByMethod, translations},
     context::call::RpcResult,
     methods::forked,
-    protocol::{
-        error::{Failures, RpcError},
-        format::Json,
-        params::Number,
-    },
+    protocol::{error::RpcError, format::Json, params::Number},
 };
-use alloy::{eips::BlockId, primitives::B256};
-use praline_chain::command::{Extension, Outcome};
+use alloy::primitives::B256;
+use praline_chain::command::Extension;
 
 pub(super) const TRANSLATIONS: ByMethod<Translation> = translations![
     "eth_sendTransaction" | "personal_sendTransaction" => send;
@@ -27,7 +23,6 @@ pub(super) const TRANSLATIONS: ByMethod<Translation> = translations![
     "eth_feeHistory" => fee_history;
     "eth_mining" => is_mining;
     "net_version" => network_id;
-    "evm_mine" | "miner_start" => mine;
     "miner_setGasPrice" => set_default_price;
 ];
 
@@ -199,31 +194,6 @@ async fn network_id(exchange: Exchange<'_>) -> RpcResult {
     // An offline fork knows only the chain id, which public networks also use as their network id.
     let upstream = forked::pass(&exchange.call, "net_version", "[]".to_owned()).await;
     Ok(upstream.unwrap_or_else(|_| Json::text(&network.chain_id.to_string())))
-}
-
-/// With `vmErrorsOnRPCResponse`, reports the first waiting transaction that fails in the new blocks.
-async fn mine(exchange: Exchange<'_>) -> RpcResult {
-    let (call, result) = (&exchange.call, exchange.pass().await?);
-    let (
-        Failures::AsGanache,
-        Some(Outcome::Mined {
-            first: mut number,
-            last,
-        }),
-    ) = (call.node.failures, call.outcome())
-    else {
-        return Ok(result);
-    };
-    while number <= last
-        && let Some(block) = call.block(BlockId::from(number)).await?
-        && !block.transactions.is_empty()
-    {
-        for transaction in &block.transactions {
-            failures::check_mined(call, *transaction.hash()).await?;
-        }
-        number += 1;
-    }
-    Ok(result)
 }
 
 /// Sets the price of transactions that name none, instead of a minimum.

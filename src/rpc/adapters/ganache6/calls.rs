@@ -2,8 +2,7 @@
 
 use crate::{
     adapters::{
-        Exchange, Translation, failures, ganache::calls as ganache7, persona::ByMethod,
-        translations,
+        Exchange, Translation, ganache::calls as ganache7, persona::ByMethod, translations,
     },
     context::call::RpcResult,
     protocol::{
@@ -14,8 +13,7 @@ use crate::{
 use alloy::primitives::Bytes;
 
 pub(super) const TRANSLATIONS: ByMethod<Translation> = translations![
-    "eth_sendTransaction" => send;
-    "personal_sendTransaction" => send_with_passphrase;
+    "eth_sendTransaction" | "personal_sendTransaction" => send;
     "eth_call" => call;
     "eth_getStorageAt" => storage_at;
     "eth_getFilterChanges" | "eth_getFilterLogs" => poll_filter;
@@ -41,17 +39,6 @@ async fn send(mut exchange: Exchange<'_>) -> RpcResult {
         }
     }
     ganache7::send(exchange).await
-}
-
-async fn send_with_passphrase(exchange: Exchange<'_>) -> RpcResult {
-    let call = exchange.call.clone();
-    let result = send(exchange).await?;
-    if call.node.failures != Failures::InReceipts
-        && let Ok(hash) = serde_json::from_slice(result.as_bytes())
-    {
-        failures::check_mined(&call, hash).await?;
-    }
-    Ok(result)
 }
 
 /// Without `vmErrorsOnRPCResponse`, the data of a revert is the call's result.
