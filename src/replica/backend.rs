@@ -55,7 +55,14 @@ impl Replica {
                     .into_iter()
                     .map(|id| self.0.members.name(id))
                     .collect();
-                return Box::pin(fallback::write_steps(self, command, request, &names)).await;
+                return Box::pin(fallback::write_steps(
+                    self,
+                    Some(&self.0.router),
+                    command,
+                    request,
+                    &names,
+                ))
+                .await;
             }
         }
         let outcome = match request {

@@ -2,7 +2,7 @@
 //! the backend is a user's own. Other writes can then come between a decision and its write.
 
 use super::interface::Backend;
-use crate::{api::WriteError, shared::is_mined};
+use crate::{api::WriteError, router::Router, shared::is_mined};
 use praline_chain::{
     Chain, Rejection,
     command::{Command, Extension, Moment, Outcome, Step, Write},
@@ -13,9 +13,10 @@ use praline_types::RequestId;
 use std::sync::Arc;
 
 /// Writes the steps of a command one by one. `outdated` has the names of the members that prevent
-/// a decision by the leader.
+/// a decision by the leader. `router` estimates gas while a transaction still has its rules.
 pub(super) async fn write_steps<B: Backend + ?Sized>(
     backend: &B,
+    router: Option<&Router>,
     command: Command,
     request: Option<RequestId>,
     outdated: &[String],
@@ -49,7 +50,17 @@ pub(super) async fn write_steps<B: Backend + ?Sized>(
                 continue;
             }
             Ok(Step::Last(last, outcome)) => match apply_send_rules(&chain, &last, now_ms) {
-                Ok((plain, outbids)) => {
+                Ok((mut plain, outbids)) => {
+                    if let Some(router) = router.filter(|_| !last.rules().is_empty()) {
+                        let ruled = plain.with_rules(last.rules().to_vec());
+                        plain = match router.prepared_command(&ruled).await {
+                            Err(WriteError::Rejected(Rejection::MissingFacts(keys))) => {
+                                backend.fetch_facts(keys, None).await?;
+                                continue;
+                            }
+                            prepared => prepared?.without_rules(),
+                        };
+                    }
                     return match write(plain, request).await {
                         Err(WriteError::Rejected(Rejection::ReplacementUnderpriced)) if outbids => {
                             let needed = Command::from(Extension::Replacements(Vec::new()));

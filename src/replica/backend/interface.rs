@@ -40,6 +40,7 @@ pub trait Backend: Send + Sync + fmt::Debug + 'static {
             if let Extension::Intent(_) | Extension::Ruled(_) = extension {
                 return super::fallback::write_steps(
                     self,
+                    None,
                     extension.into(),
                     None,
                     &[self.status().name],

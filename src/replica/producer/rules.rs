@@ -30,10 +30,18 @@ impl Producer {
         let wanted = chain.wanted_block_rules(imported);
         let rules =
             (wanted != chain.appendix().block_rules).then_some(Extension::SetBlockRules(wanted));
-        for extension in [rules, chain.unlogged_habits(imported)]
-            .into_iter()
-            .flatten()
+        let (mut habits, in_force) = (
+            chain.unlogged_habits(imported),
+            chain.spec().local().habits_in_force,
+        );
+        // A habit that a member lacks must not hold back those that it knows.
+        if let Some(Extension::SetHabits(wanted)) = habits
+            && !self.all_know(Extension::SetHabits(wanted)).await
         {
+            let known = wanted.without_newest();
+            habits = (known != in_force.without_newest()).then_some(Extension::SetHabits(known));
+        }
+        for extension in [rules, habits].into_iter().flatten() {
             if self.all_know(extension.clone()).await {
                 let body = Body::Admit(Vec::new());
                 self.propose_envelope(Vec::new(), body, Some(extension), Vec::new(), Vec::new())

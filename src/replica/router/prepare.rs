@@ -50,7 +50,7 @@ const PRICING_PROTOCOL: u32 = 7;
 
 impl Router {
     /// Prepares a command for the leader. A delayed transaction is prepared like any other.
-    pub(super) async fn prepared_command(&self, command: &Command) -> Result<Command, WriteError> {
+    pub(crate) async fn prepared_command(&self, command: &Command) -> Result<Command, WriteError> {
         let (mut plain, rules) = (command.without_rules(), command.rules());
         if let Some(write) = plain.transaction_mut() {
             *write = self.prepared(write, rules).await?;

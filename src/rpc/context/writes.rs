@@ -22,7 +22,7 @@ use praline_chain::{
     Chain,
     archive::Archive,
     chaos::ChaosStep,
-    command::{Cheat, Command, Extension, Outcome, Rule, Write},
+    command::{Cheat, Command, Extension, Intent, Outcome, Rule, Write},
     facts::FactKey,
     memo::{self, MEMO_BYTES_MAX},
     refresh::RefreshReport,
@@ -36,6 +36,8 @@ use std::{sync::Arc, time::Duration};
 
 /// How long a response waits until its result is in the log. A member that has just removed itself cannot write.
 const RESULT_WAIT: Duration = Duration::from_secs(2);
+/// The first protocol whose leader applies rules.
+const RULES_PROTOCOL: u32 = 7;
 
 /// A chain as one call writes to it. Functions that make several writes, such as a load, take this as their backend.
 #[derive(Debug)]
@@ -182,6 +184,41 @@ impl Call {
         let outcome = writer.allowance.spend(write).await?;
         writer.allowance.record(&outcome);
         Ok(outcome)
+    }
+
+    /// Adds to slots as 0.6.0 does, with an intent for each, if a member runs that version or has
+    /// begun this call. Returns whether it has. Any other form would not be atomic in such a
+    /// cluster, and would have ids by which that member recognizes no retry.
+    pub(crate) async fn add_to_slots_singly(&self, additions: &[Cheat]) -> Result<bool, RpcError> {
+        let writer = self.writer()?;
+        let intents = additions.iter().filter_map(|cheat| match *cheat {
+            Cheat::SetStorageAt {
+                address,
+                slot,
+                value: amount,
+            } => {
+                let command = Extension::Intent(Intent::AddToSlot {
+                    address,
+                    slot,
+                    amount,
+                })
+                .into();
+                Some((writer.id_of(&command), command))
+            }
+            _ => None,
+        });
+        let (intents, chain): (Vec<_>, _) = (intents.collect(), self.backend.local());
+        let has_begun = intents
+            .iter()
+            .filter_map(|(id, _)| *id)
+            .any(|id| chain.sessions().get(&id).is_some());
+        if !has_begun && !self.backend.has_member_before(RULES_PROTOCOL).await {
+            return Ok(false);
+        }
+        for (id, command) in intents {
+            writer.pass_on(id, command).await?;
+        }
+        Ok(true)
     }
 
     /// Returns the outcome of the call's write, once that has happened.

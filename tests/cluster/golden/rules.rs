@@ -1,7 +1,7 @@
 //! Tests the entries that came with 0.7.0, and the leader's rules in a cluster with older members.
 
 use super::{RECIPIENT, ended, make::pack_dir, old_programs_by_flag, unpack};
-use crate::harness::{CallError, Cluster, Node, alone_with, quantity};
+use crate::harness::{CallError, Cluster, Connection, Node, alone_with, quantity};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 
@@ -87,6 +87,17 @@ async fn imitated_calls_work_while_members_are_upgraded() {
                 node.ask("anvil_mine", json!([2, 0])).await;
                 paid += 3;
                 assert_eq!(node.balance(RECIPIENT).await, paid);
+                // Every version mines a failing send, and keeps the first base fee of a new chain.
+                node.ask("eth_sendTransaction", json!([{"data": "0x5f5ffd"}]))
+                    .await;
+                node.ask("chain_create", json!([{"name": format!("c{paid}")}]))
+                    .await;
+                let mut named = Connection::open(node.rpc)
+                    .await
+                    .unwrap()
+                    .at(format!("/chain/c{paid}"));
+                let block = &named.ask("evm_mine_detailed", json!([])).await[0];
+                assert_eq!(quantity(&block["baseFeePerGas"]), 1_000_000_000);
             }
             cluster.agree().await;
         }

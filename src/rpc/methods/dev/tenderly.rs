@@ -108,6 +108,9 @@ async fn fund(call: &Call, token: Address, accounts: Accounts, amount: Amount) -
     for account in accounts.0 {
         cheats.push(erc20::balance_change(call, token, account, amount).await?);
     }
+    if matches!(amount, Amount::Added(_)) && call.add_to_slots_singly(&cheats).await? {
+        return head_hash(call).await;
+    }
     write(call, Extension::AccountCheats(cheats)).await
 }
 
