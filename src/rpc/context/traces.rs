@@ -228,7 +228,7 @@ pub(crate) fn on_state<T>(
     let call_gas = CallGas::default();
     with_context(view, &block.header, state, call_gas, |context| {
         run(&TracedBlock {
-            spec: context.spec,
+            spec: &view.chain().spec_of(block),
             chain_id: context.chain_id,
             header: &block.header,
             hash,

@@ -5,7 +5,10 @@ use crate::{
     block::{BlockRecord, ImportedBlock},
     command::{Cheat, Extension, Write},
     load::{LoadPart, LoadStep},
-    spec::habits::Habits,
+    spec::{
+        ChainSpec,
+        habits::{Habits, LoggedHabits},
+    },
     state::{AccountInfo, StateError, StateOverlay},
 };
 use alloy::{
@@ -13,19 +16,45 @@ use alloy::{
     primitives::{Address, B64, B256, U256, keccak256},
 };
 use alloy_evm::block::calc::base_block_reward;
-use std::sync::Arc;
+use std::{borrow::Cow, sync::Arc};
 
 /// The seeds of the two chains of hashes from which Hardhat takes PREVRANDAO and the beacon root.
 const RANDAO_SEED: &str = "randomMixHashSeed";
 const BEACON_SEED: &str = "randomParentBeaconBlockRootSeed";
 /// The nonce of Hardhat's blocks before the merge.
 const HARDHAT_NONCE: B64 = B64::with_last_byte(0x42);
+/// The number of changes of the habits that a chain remembers for its old blocks.
+const EARLIER_HABITS_MAX: usize = 256;
 
 impl Chain {
     /// Returns the habits in this node's config.
     #[doc(hidden)]
     pub fn habits(&self) -> Habits {
         self.spec.local().habits
+    }
+
+    /// Puts other habits in force, and remembers the present ones for the blocks so far.
+    pub(crate) fn set_habits(&mut self, habits: LoggedHabits) {
+        let before = std::mem::replace(&mut self.appendix.habits, habits);
+        if before != habits && self.head.header.number > self.spec.genesis.number {
+            let earlier = &mut self.appendix.earlier_habits;
+            earlier.push((self.version, before));
+            earlier.drain(..earlier.len().saturating_sub(EARLIER_HABITS_MAX));
+        }
+    }
+
+    /// Returns the spec with the habits under which a stored block was executed.
+    #[doc(hidden)]
+    pub fn spec_of(&self, block: &BlockRecord) -> Cow<'_, ChainSpec> {
+        let (mut spec, mut earlier) = (
+            Cow::Borrowed(&*self.spec),
+            self.appendix.earlier_habits.iter(),
+        );
+        if let Some((_, habits)) = earlier.find(|(last_version, _)| block.version <= *last_version)
+        {
+            spec.to_mut().local_mut().habits_in_force = *habits;
+        }
+        spec
     }
 
     /// Copies the logged habits into the spec. This must follow whatever replaces either of them.

@@ -377,7 +377,8 @@ impl Chain {
                 admitted.extend(chain.replace_pooled(transactions)?);
             }
             Extension::AdoptHabits(habits, rules) => {
-                (chain.appendix.habits, chain.appendix.block_rules) = (*habits, *rules);
+                chain.set_habits(*habits);
+                chain.appendix.block_rules = *rules;
             }
             Extension::KeepEarlierTime(timestamp) => chain.record_increase(*timestamp),
             Extension::AccountCheats(cheats) => {
@@ -417,7 +418,7 @@ impl Chain {
             Extension::SeparateSnapshots => chain.appendix.separate_snapshots = true,
             Extension::DropSnapshots { first, last } => chain.drop_snapshots(*first, *last),
             Extension::SetBlockRules(rules) => chain.appendix.block_rules = *rules,
-            Extension::SetHabits(habits) => chain.appendix.habits = *habits,
+            Extension::SetHabits(habits) => chain.set_habits(*habits),
             Extension::SetDefaultGasPrice(price) => chain.appendix.default_gas_price = Some(*price),
         }
         chain.follow_logged_habits();

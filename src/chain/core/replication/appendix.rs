@@ -59,6 +59,10 @@ pub struct Appendix {
     /// The habits of the imitated node that are in force.
     #[serde(skip_serializing_if = "LoggedHabits::is_default")]
     pub(crate) habits: LoggedHabits,
+    /// The habits that were in force before, each after the last version of the chain that had
+    /// them. Only replays read these, so a member that drops them still builds the same blocks.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) earlier_habits: Vec<(u64, LoggedHabits)>,
     /// A block from which on no timestamp decreases, if an earlier one has. After a revert, it may lie beyond the head.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) times_ascend_from: Option<u64>,

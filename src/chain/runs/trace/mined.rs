@@ -19,7 +19,7 @@ pub(super) fn with_block<T>(
         None => chain.ancestor_hash(number),
     };
     run(&TracedBlock {
-        spec: chain.spec(),
+        spec: &chain.spec_of(block),
         chain_id: chain.settings().chain_id,
         header: &block.header,
         hash: Some(block.hash),
