@@ -6,6 +6,7 @@ use crate::{
         Event, Instance, Members, Mnemonic, NodeError, Nodes,
         assemble::Member,
         dir::data_dir::{DataRoot, TemporaryRoot},
+        dir::user_file::{append_to_stream, is_stream},
         reports,
         signals::{ANSWER_LIMIT, STOP_LIMIT, Signals},
         start,
@@ -263,6 +264,11 @@ fn write_files(nodes: &Nodes, printer: &Printer) -> Result<(), NodeError> {
         keys.map(|path| (path, account_keys(config))),
     ];
     for (path, json) in wanted.into_iter().flatten() {
+        if is_stream(path) {
+            append_to_stream(path, json.to_string().as_bytes())
+                .map_err(NodeError::io("write", path))?;
+            continue;
+        }
         create_private(path)
             .or_else(|error| {
                 // Only its owner can make a file private, and a mounted file often has another one.

@@ -8,7 +8,11 @@ mod facts_file;
 
 pub(super) use facts_file::FactsFile;
 
-use super::{NodeError, dir::new_file::NewFile, retry::until_available};
+use super::{
+    NodeError,
+    dir::{new_file::NewFile, user_file::is_stream},
+    retry::until_available,
+};
 use crate::{
     config::{ClusterConfig, ForkConfig},
     telemetry::{Notice, Printer},
@@ -340,7 +344,7 @@ pub(super) fn put_record(
     record: &ForkRecord,
     printer: Option<&Printer>,
 ) -> io::Result<()> {
-    let is_needed = has_more(&new.target, record);
+    let is_needed = !is_stream(&new.target) && has_more(&new.target, record);
     if is_needed && printer.is_none() {
         // Keeping the old file at each interval could fill the disk.
         return Ok(());

@@ -12,3 +12,4 @@ mod protocols;
 mod root;
 pub(crate) mod stranded;
 pub(crate) mod survey;
+pub(crate) mod user_file;

@@ -3,9 +3,13 @@
 //! *Invariants.* The new file is written beside the old one, synced, and then renamed atomically.
 //! Where that is impossible, because the old file is a mount point or its directory is not
 //! writable, the old file is overwritten from a complete copy. That copy is kept if this fails. A
-//! symbolic link stays, and the file that it names is replaced.
+//! symbolic link stays, and the file that it names is replaced. The file keeps its mode and its
+//! owner. A pipe or a device is never replaced, and gets the content once that is complete.
 
-use super::atomic::{Access, TempFile};
+use super::{
+    atomic::{Access, TempFile},
+    user_file::{append_to_stream, copy_access, is_stream, linked_file},
+};
 use crate::config::sync_name;
 use praline_chain::dump::DumpError;
 use std::{
@@ -23,9 +27,6 @@ static NAMES: LazyLock<RandomState> = LazyLock::new(RandomState::new);
 /// The extension of a file that is being written.
 const UNFINISHED: &str = "unfinished";
 
-/// The most symbolic links that are followed in a row, as in Linux.
-const LINKS_MAX: usize = 40;
-
 /// A complete file that has not replaced the old one yet. It is removed on drop.
 #[derive(Debug)]
 pub(crate) struct NewFile {
@@ -33,6 +34,8 @@ pub(crate) struct NewFile {
     pub(crate) path: PathBuf,
     /// The file to replace.
     pub(crate) target: PathBuf,
+    /// Whether it lies beside the old file and has its owner, so that it can take its place.
+    may_be_renamed: bool,
 }
 
 impl NewFile {
@@ -41,7 +44,8 @@ impl NewFile {
         target: &Path,
         write: impl FnOnce(&mut BufWriter<File>) -> Result<(), DumpError>,
     ) -> Result<Self, DumpError> {
-        let (path, access) = staging_path(&linked_file(target))?;
+        let old = linked_file(target);
+        let (path, access) = staging_path(&old)?;
         let unfinished = path.with_added_extension(UNFINISHED);
         let temp = loop {
             let temp = TempFile::create(unfinished.clone(), access)?;
@@ -52,20 +56,33 @@ impl NewFile {
                 break temp;
             }
         };
+        // Overwriting keeps an owner that this process may not set.
+        let may_be_renamed = path.parent() == old.parent()
+            && !is_stream(&old)
+            && (copy_access(&old, temp.file()).is_ok()
+                || File::options().write(true).open(&old).is_err());
         let mut out = BufWriter::new(temp.file().try_clone()?);
         write(&mut out)?;
         let file = out.into_inner().map_err(io::IntoInnerError::into_error)?;
         file.sync_all()?;
+        // A pipe waits for its reader, and callers let a signal interrupt only this step.
+        if is_stream(&old) {
+            append_to_stream(&old, File::open(&unfinished)?)?;
+        }
         // Only a complete file may replace an earlier one that was kept after a failed move.
         temp.rename(&path)?;
         let target = target.to_owned();
-        Ok(Self { path, target })
+        Ok(Self {
+            path,
+            target,
+            may_be_renamed,
+        })
     }
 
     /// Keeps the old file under a second name, before it is replaced. Returns that name.
     pub(crate) fn keep_old(&self) -> io::Result<PathBuf> {
         let file = linked_file(&self.target);
-        if self.path.parent() == file.parent() {
+        if self.may_be_renamed {
             return keep(&file);
         }
         // The old file will be overwritten, so a link to it would keep nothing.
@@ -75,11 +92,13 @@ impl NewFile {
         copied.persist(&kept).map(|()| kept)
     }
 
-    /// Moves the file to its final path.
+    /// Moves the file to its final path. A stream already has the content.
     pub(crate) fn put(&self) -> io::Result<()> {
         let file = linked_file(&self.target);
-        if self.path.parent() == file.parent() {
+        if self.may_be_renamed {
             self.put_after(fs::rename(&self.path, file))
+        } else if is_stream(&file) {
+            Ok(())
         } else {
             copy(&self.path, &file)
         }
@@ -123,24 +142,12 @@ pub(crate) fn check_target(target: &Path) -> io::Result<()> {
     }
     let file = linked_file(target);
     let probe = staging_path(&file)?.0.with_added_extension("link");
+    // Opening a pipe would wait for its reader, and closing it would end that reader.
+    if is_stream(&file) {
+        return Ok(());
+    }
     let linked = fs::hard_link(&file, &probe);
     check_after(&file, linked.and_then(|()| fs::remove_file(&probe)))
-}
-
-/// Returns the file that a path names after following symbolic links. It need not exist yet.
-fn linked_file(path: &Path) -> PathBuf {
-    let mut file = path.to_owned();
-    // A link to a device, such as `/dev/null`, must not lead to the device's replacement.
-    if fs::metadata(path).is_ok_and(|found| !found.is_file()) {
-        return file;
-    }
-    for _ in 0..LINKS_MAX {
-        let Ok(next) = fs::read_link(&file) else {
-            break;
-        };
-        file.set_file_name(next);
-    }
-    file
 }
 
 /// Returns where the new content of a file is prepared. That is beside the file, or in the
@@ -152,7 +159,16 @@ fn staging_path(file: &Path) -> io::Result<(PathBuf, Access)> {
         remove_leftovers(&dir.join(file.file_name().unwrap_or_default()));
         TempFile::create(path.with_added_extension(UNFINISHED), access).map(|_| (path, access))
     };
-    try_at(file.parent().unwrap_or(file), Access::Default).or_else(|error| {
+    if is_stream(file) {
+        return try_at(&std::env::temp_dir(), Access::Private);
+    }
+    // The new content is private until it has the old file's mode.
+    let access = if file.is_file() {
+        Access::Private
+    } else {
+        Access::Default
+    };
+    try_at(file.parent().unwrap_or(file), access).or_else(|error| {
         let is_locked_out = matches!(error.kind(), PermissionDenied | ReadOnlyFilesystem);
         if !is_locked_out || !file.is_file() || File::options().write(true).open(file).is_err() {
             return Err(error);
@@ -216,6 +232,8 @@ pub(crate) fn keep(path: &Path) -> io::Result<PathBuf> {
                 if linked.is_err() {
                     // Some file systems have no links, and a file that is a mount point cannot be
                     // linked.
+                    // The copy may stay ours if only root could give it the file's owner.
+                    let _ = copy_access(path, &File::create(&kept)?);
                     copy(path, &kept)?;
                 }
                 sync_name(&kept)?;
@@ -260,6 +278,56 @@ mod tests {
         new(&target).finish(|new| new.put_after(busy)).unwrap();
         assert_eq!(fs::read(&target).unwrap(), b"new");
         assert_eq!(fs::read_dir(&dir).unwrap().count(), 1);
+    }
+
+    #[cfg(unix)]
+    #[test]
+    fn a_replaced_file_keeps_its_mode_and_its_owner() {
+        use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown};
+        let dir = tempfile::tempdir().unwrap();
+        let target = dir.path().join("chain.json");
+        let access = || {
+            target
+                .metadata()
+                .map(|file| (file.mode(), file.uid(), file.gid()))
+                .unwrap()
+        };
+        for mode in [0o600, 0o664] {
+            fs::write(&target, "old").unwrap();
+            fs::set_permissions(&target, fs::Permissions::from_mode(mode)).unwrap();
+            // Only root can give a file away.
+            let _ = chown(&target, Some(1234), Some(5678));
+            let before = access();
+            new(&target).finish(NewFile::put).unwrap();
+            assert_eq!(
+                (access(), fs::read(&target).unwrap()),
+                (before, b"new".to_vec())
+            );
+        }
+    }
+
+    #[cfg(unix)]
+    #[test]
+    fn a_pipe_and_a_redirected_output_are_written_to() {
+        use std::os::{fd::AsRawFd as _, unix::fs::symlink};
+        let dir = tempfile::tempdir().unwrap();
+        let [pipe, log, link] = ["pipe", "log", "stdout"].map(|name| dir.path().join(name));
+        std::process::Command::new("mkfifo")
+            .arg(&pipe)
+            .status()
+            .unwrap();
+        check_target(&pipe).unwrap();
+        let source = pipe.clone();
+        let reader = std::thread::spawn(move || fs::read(source).unwrap());
+        new(&pipe).finish(NewFile::put).unwrap();
+        assert!(pipe.exists() && !pipe.is_file());
+        assert_eq!(reader.join().unwrap(), b"new");
+
+        let mut output = File::create(&log).unwrap();
+        output.write_all(b"old ").unwrap();
+        symlink(format!("/dev/fd/{}", output.as_raw_fd()), &link).unwrap();
+        new(&link).finish(NewFile::put).unwrap();
+        assert_eq!(fs::read(log).unwrap(), b"old new");
     }
 
     #[test]

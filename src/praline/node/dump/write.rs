@@ -8,7 +8,10 @@ use super::{
 };
 use crate::{
     node::{
-        dir::new_file::{NewFile, check_target},
+        dir::{
+            new_file::{NewFile, check_target},
+            user_file::is_stream,
+        },
         forking,
     },
     telemetry::Printer,
@@ -159,7 +162,7 @@ impl DumpFiles {
         // With `--dump-state` alone, any file may be replaced.
         let loaded = self.load.as_deref().map(file_at);
         let is_read_too = loaded.is_some_and(|loaded| is_one_file(&loaded, &path));
-        let is_foreign = found == ExistingFile::Foreign && is_read_too;
+        let is_foreign = found == ExistingFile::Foreign && is_read_too && !is_stream(&path);
         if is_foreign && printer.is_none() {
             return Err(DumpFileError::Foreign(path));
         }
