@@ -51,6 +51,8 @@ impl DataRoot {
 pub struct TemporaryRoot {
     path: PathBuf,
     _lock: File,
+    /// systemd deletes old temporary files, except below a directory that is locked.
+    _dir_lock: Option<File>,
     _volatile: Volatile,
 }
 
@@ -71,6 +73,7 @@ impl TemporaryRoot {
         let lock = File::create_new(&lock_path).map_err(NodeError::io("create", &lock_path))?;
         lock.lock().map_err(NodeError::io("lock", lock_path))?;
         Ok(Self {
+            _dir_lock: File::open(&path).ok().filter(|dir| dir.try_lock().is_ok()),
             path,
             _lock: lock,
             _volatile: volatile,
