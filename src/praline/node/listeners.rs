@@ -106,8 +106,34 @@ impl Listeners {
 }
 
 fn listen(address: SocketAddr) -> std::io::Result<(TcpListener, SocketAddr)> {
+    // macOS and Windows let 127.0.0.1 bind beside another program's 0.0.0.0, such as Docker's.
+    if !cfg!(target_os = "linux") && is_served(address) {
+        return Err(std::io::ErrorKind::AddrInUse.into());
+    }
     let listener = TcpListener::bind(address)?;
     listener.set_nonblocking(true)?;
     let bound = listener.local_addr()?;
     Ok((listener, bound))
+}
+
+/// Returns whether a program on this machine accepts connections at a loopback address.
+fn is_served(address: SocketAddr) -> bool {
+    // Windows needs seconds to report a closed port.
+    let patience = std::time::Duration::from_millis(20);
+    address.port() != 0
+        && address.ip().is_loopback()
+        && std::net::TcpStream::connect_timeout(&address, patience).is_ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_port_is_served_while_a_program_listens_there() {
+        let (listener, address) = listen(([127, 0, 0, 1], 0).into()).expect("a port is free");
+        assert!(is_served(address));
+        drop(listener);
+        assert!(!is_served(address));
+    }
 }
