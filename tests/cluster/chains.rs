@@ -5,6 +5,7 @@
 
 mod budgets;
 mod durability;
+mod foreign_ids;
 mod guarantees;
 mod refresh;
 pub(crate) mod settings;

@@ -103,6 +103,7 @@ async fn report_failure(
     let (trace, context) = found.filter(|(trace, _)| trace.data[..] == *data)?;
     let failed = Arc::new(FailedCall {
         method: call.method,
+        chain: call.chain_name().map(str::to_owned),
         at_ms: call.backend.now_ms(),
         call: Arc::clone(&traced),
         context,

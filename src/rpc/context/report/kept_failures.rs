@@ -1,9 +1,12 @@
 //! Keeps failed calls with the state that they have read, so that they can run again whatever has
 //! happened to their chain since.
 
-use crate::protocol::{
-    error::RpcError,
-    params::{Argument, Input},
+use crate::{
+    context::caller::Caller,
+    protocol::{
+        error::RpcError,
+        params::{Argument, Input},
+    },
 };
 use alloy::{
     consensus::Header,
@@ -189,6 +192,8 @@ impl KeptContext {
 #[derive(Debug)]
 pub(crate) struct FailedCall {
     pub(crate) method: &'static str,
+    /// The named chain on which it ran, or on one of whose branches; `None`: the main chain.
+    pub(crate) chain: Option<String>,
     /// Unix milliseconds.
     pub(crate) at_ms: u64,
     pub(crate) call: Arc<TracedCall>,
@@ -239,11 +244,13 @@ impl KeptFailures {
         true
     }
 
-    pub(crate) fn get(&self, id: FailureId) -> Result<Arc<FailedCall>, RpcError> {
+    /// Returns a failure, if the caller's token reaches its chain.
+    pub(crate) fn get(&self, id: FailureId, caller: &Caller) -> Result<Arc<FailedCall>, RpcError> {
         let queue = self.0.lock();
         let found = queue.failures.iter().rfind(|(kept, ..)| *kept == id);
         found
             .map(|(.., failure)| Arc::clone(failure))
+            .filter(|failure| caller.check_chain(failure.chain.as_deref()).is_ok())
             .ok_or_else(|| {
                 RpcError::not_found(format!(
                     "failure {id} has expired, or happened at another node. A node keeps only its \

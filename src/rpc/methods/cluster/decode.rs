@@ -115,7 +115,12 @@ impl NamingState {
         run: impl FnOnce(&CallContext<'_>) -> RpcResult,
     ) -> RpcResult {
         match self.failure {
-            Some(id) => call.node.kept_failures.get(id)?.context.restore(view, run),
+            Some(id) => call
+                .node
+                .kept_failures
+                .get(id, &call.caller)?
+                .context
+                .restore(view, run),
             None => at(
                 view,
                 self.block.unwrap_or_default(),

@@ -192,7 +192,10 @@ async fn of_call(call: Call, asked: TracedCall, id: BlockId, tx_index: Option<u6
 }
 
 async fn of_failure(call: Call, id: FailureId) -> RpcResult {
-    let (lookup, failure) = (call.lookup(), call.node.kept_failures.get(id)?);
+    let (lookup, failure) = (
+        call.lookup(),
+        call.node.kept_failures.get(id, &call.caller)?,
+    );
     run_traced(&call, None, move |view, limits, _| {
         failure.context.restore(view, |context| {
             with_stack_trace(
