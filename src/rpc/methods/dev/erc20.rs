@@ -27,9 +27,11 @@ use alloy::{
 use praline_chain::{
     command::Cheat,
     evm::call::{CallContext, call as run_call, create_access_list},
+    spec::{ForkSchedule, Hardfork},
     view::View,
 };
 use serde_json::json;
+use std::borrow::Cow;
 
 pub(super) const METHODS: &[Method] = methods![
     cheat "anvil_dealERC20" | "anvil_dealErc20" | "anvil_setERC20Balance" | "hardhat_dealERC20" => deal;
@@ -144,7 +146,16 @@ fn find_slot(
         }
         Amount::Max => U256::from(1),
     };
-    let (touched, _, _) = create_access_list(context, &request, None)?;
+    // Access lists exist only from Berlin on. Each slot is then tested under the chain's own rules.
+    let mut spec = Cow::Borrowed(context.spec);
+    if !spec.rules(context.header).is_active(Hardfork::Berlin) {
+        spec.to_mut().forks = ForkSchedule::at_genesis(Hardfork::Berlin);
+    }
+    let with_lists = CallContext {
+        spec: &spec,
+        ..*context
+    };
+    let (touched, _, _) = create_access_list(&with_lists, &request, None)?;
     let own = touched.0.iter().filter(|item| item.address == token);
     for slot in own.flat_map(|item| &item.storage_keys) {
         // One match may be a coincidence, so test a second value.
