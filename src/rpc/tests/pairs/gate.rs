@@ -6,10 +6,13 @@ use praline_chain::{
     Chain,
     archive::Archive,
     command::{Extension, Outcome, Write},
+    facts::FactKey,
 };
 use praline_replica::{
     Replica,
     api::{Backend, ClusterStatus, MemberChange, MembershipError, ReadError, WriteError},
+    failure_watch::FailureWatch,
+    upstream::ForkTarget,
 };
 use praline_types::MemberId;
 use std::sync::Arc;
@@ -96,6 +99,22 @@ impl Backend for GatedBackend {
 
     fn read(&self) -> BoxFuture<'_, Result<Arc<Chain>, ReadError>> {
         self.between_gates(self.replica.read())
+    }
+
+    fn watch_failures(&self) -> Option<Arc<FailureWatch>> {
+        self.replica.watch_failures()
+    }
+
+    fn fetch_facts(
+        &self,
+        keys: Vec<FactKey>,
+        call: Option<String>,
+    ) -> BoxFuture<'_, Result<(), WriteError>> {
+        self.between_gates(self.replica.fetch_facts(keys, call))
+    }
+
+    fn fork(&self, target: ForkTarget) -> BoxFuture<'_, Result<(), WriteError>> {
+        self.between_gates(self.replica.fork(target))
     }
 
     fn local(&self) -> Arc<Chain> {

@@ -2,15 +2,18 @@
 //!
 //! Each writing method meets itself, a send, a mine and a revert. One call of a pair runs to its
 //! end between two uses that the other one makes of its backend, and each such point has its turn.
+//! The leader's own steps are not interrupted here; the simulator and the tests of races do that.
 
+mod defaults;
 mod gate;
+mod request_ids;
 mod scene;
 
 use crate::{
     context::steps::{ANSWERED_BY_LATER_READ, WITH_SEVERAL_WRITES},
     endpoint::registry,
 };
-use scene::{Mining, Request, Scene};
+use scene::{Request, Scene, Setup};
 use std::collections::BTreeSet;
 
 /// The methods that change the cluster and not a chain, so that no send or revert affects them.
@@ -121,8 +124,8 @@ async fn race_of(scene: &Scene, pair: [Sample; 2]) -> Option<String> {
 
 async fn check_all_pairs(like: Option<&str>) {
     let (mut races, mut never_succeeded) = (Vec::new(), samples());
-    for mining in [Mining::Automatic, Mining::Manual] {
-        let scene = Scene::new(like, mining).await;
+    for setup in [Setup::Automine, Setup::Waiting, Setup::Fork] {
+        let scene = Scene::new(like, setup).await;
         for (name, params) in samples() {
             if scene.accepts(&scene.request(name, params)).await {
                 never_succeeded.retain(|sample| sample.0 != name);
@@ -130,7 +133,7 @@ async fn check_all_pairs(like: Option<&str>) {
         }
         for pair in pairs() {
             let race = race_of(&scene, pair).await;
-            races.extend(race.map(|race| format!("{mining:?}: {race}")));
+            races.extend(race.map(|race| format!("{setup:?}: {race}")));
         }
     }
     assert!(

@@ -1,38 +1,53 @@
 //! Prepares a chain, and runs a pair of calls on a fresh branch of it.
 
-use super::gate::GatedBackend;
+use super::{
+    defaults::{Server, defaults_of},
+    gate::GatedBackend,
+};
 use crate::{
-    ErrorProfile, Host, Like, Limits,
-    context::{Context, caller::Caller, node::Node, report::printer::ExecutionPrinter},
+    Host, Like,
+    context::{
+        Context, attempt::Attempt, caller::Caller, node::Node, report::printer::ExecutionPrinter,
+    },
     endpoint::{registry, urls::Urls},
-    tests::EMPTY_ACCOUNT,
+    tests::{EMPTY_ACCOUNT, predictions::upstream::Network},
 };
 use alloy::primitives::B256;
 use futures::{FutureExt as _, future::BoxFuture};
-use praline_chain::{settings::Settings, spec::Hardfork, testing::spec};
+use praline_chain::{
+    Chain,
+    memo::part_of,
+    settings::Settings,
+    spec::{ChainSpec, GenesisAccount, Hardfork},
+};
 use praline_replica::{
     Replica,
     api::Backend,
     branch::{BranchMemory, BranchPoint},
     testing::TestCluster,
+    upstream::ForkTarget,
 };
+use praline_types::RequestId;
 use serde_json::{Value, json};
 use std::{sync::Arc, time::Duration};
 use tokio::sync::broadcast;
 
 const TOKEN: &str = "0x00000000000000000000000000000000000070ce";
 /// Returns the entry of a mapping for the call's first argument.
-const TOKEN_CODE: &str = "0x6004355f525f60205260405f20545f5260205ff3";
+const TOKEN_CODE: &str = "0x600435600052600060205260406000205460005260206000f3";
+const REVERTER: &str = "0x0000000000000000000000000000000000000bad";
 const MOCKED: [&str; 2] = [
     "0x000000000000000000000000000000000000fee1",
     "0x000000000000000000000000000000000000fee2",
 ];
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Mining {
-    Automatic,
-    /// A payment waits in the pool.
-    Manual,
+pub(super) enum Setup {
+    Automine,
+    /// Automine is off, and a transaction that will revert waits in the pool.
+    Waiting,
+    /// The chain is a fork with automine, and has not fetched the token's slots yet.
+    Fork,
 }
 
 /// The text of a JSON-RPC request.
@@ -52,55 +67,62 @@ pub(super) struct Ending {
 /// A chain with a token, mocks, a snapshot and a mined payment.
 pub(super) struct Scene {
     like: Option<Like>,
+    server: Server,
     point: BranchPoint,
     /// The values of the placeholders in samples.
     values: Vec<(&'static str, Value)>,
-    _cluster: TestCluster,
+    cluster: TestCluster,
 }
 
 impl Scene {
-    pub(super) async fn new(persona: Option<&str>, mining: Mining) -> Self {
+    pub(super) async fn new(persona: Option<&str>, setup: Setup) -> Self {
         let like = serde_json::from_value(json!(persona)).unwrap();
-        let mut spec = spec(Hardfork::LATEST);
-        if let Some(name) = persona {
-            Arc::make_mut(&mut spec).local_mut().habits =
-                crate::Persona::named(name).unwrap().habits;
-        }
+        let (spec, server) = defaults_of(persona);
         let (payer, cluster) = (spec.accounts[0].address, TestCluster::new(&spec, 60_000));
         // The node would take its stopped clock for a wrong one, and follow the other members.
         cluster.disconnect(true);
-        let urls = serve(like, Arc::new(cluster.node(1).clone()));
+        if setup == Setup::Fork {
+            fork_a_network_with_the_token(cluster.node(1), &spec).await;
+        }
+        let urls = serve(like, &server, Arc::new(cluster.node(1).clone()));
         let call = async |method: &str, params: Value| {
             let mut response =
                 respond(Arc::clone(&urls), request(method, &params.to_string())).await;
             assert!(response.get("error").is_none(), "{method}: {response}");
             response["result"].take()
         };
-        let payment = |fee_cap: u64, tip: u64| {
-            json!([{
-                "from": payer, "to": EMPTY_ACCOUNT, "value": 1, "gas": 30_000,
-                "maxFeePerGas": fee_cap, "maxPriorityFeePerGas": tip,
-            }])
-        };
+        let payment = |to, fee_cap, tip| payment(&spec, to, fee_cap, tip);
         call("anvil_setCode", json!([TOKEN, TOKEN_CODE])).await;
+        call("anvil_setCode", json!([REVERTER, "0x60006000fd"])).await;
         call("hardhat_impersonateAccount", json!([EMPTY_ACCOUNT])).await;
         call("anvil_mockCall", json!([MOCKED[0], "0x", "0x"])).await;
         let snapshot = call("evm_snapshot", json!([])).await;
         call("anvil_clearMockedCalls", json!([])).await;
         call("anvil_mockCall", json!([MOCKED[1], "0x", "0x"])).await;
-        let mined = call("eth_sendTransaction", payment(100_000_000_000, 1)).await;
+        let mined = call(
+            "eth_sendTransaction",
+            payment(EMPTY_ACCOUNT, 100_000_000_000, 1),
+        )
+        .await;
         call("evm_mine", json!([])).await;
-        let signed = call("eth_signTransaction", payment(200_000_000_000, 9)).await;
+        let signed = call(
+            "eth_signTransaction",
+            payment(EMPTY_ACCOUNT, 200_000_000_000, 9),
+        )
+        .await;
+        let failing = call("eth_signTransaction", payment(REVERTER, 200_000_000_000, 9)).await;
         let mut waiting = json!(B256::ZERO);
-        if mining == Mining::Manual {
+        if setup == Setup::Waiting {
             call("evm_setAutomine", json!([false])).await;
-            waiting = call("eth_sendTransaction", payment(100_000_000_000, 1)).await;
+            waiting = call("eth_sendTransaction", payment(REVERTER, 100_000_000_000, 1)).await;
         }
         let point = cluster.node(1).branch_point().await.unwrap();
         let values = vec![
             ("$PAYER", json!(payer)),
             ("$EMPTY", json!(EMPTY_ACCOUNT)),
             ("$TOKEN", json!(TOKEN)),
+            ("$REVERTER", json!(REVERTER)),
+            ("$FAILING", failing.get("raw").unwrap_or(&failing).clone()),
             ("$SNAPSHOT", snapshot),
             ("$MINED", mined),
             ("$WAITING", waiting),
@@ -112,9 +134,10 @@ impl Scene {
         ];
         Self {
             like,
+            server,
             point,
             values,
-            _cluster: cluster,
+            cluster,
         }
     }
 
@@ -143,8 +166,38 @@ impl Scene {
     }
 
     pub(super) async fn accepts(&self, request: &Request) -> bool {
-        let response = respond(serve(self.like, Arc::new(self.branch())), request.clone()).await;
+        let response = respond(
+            serve(self.like, &self.server, Arc::new(self.branch())),
+            request.clone(),
+        )
+        .await;
         response.get("error").is_none()
+    }
+
+    /// Sends a request to the main chain with an `Idempotency-Key`, and returns the ids that it
+    /// leaves there, apart from the ids of parts, which follow from the others.
+    pub(super) async fn keyed_ids(self, request: &Request) -> Vec<RequestId> {
+        let node = self.cluster.node(1);
+        let (before, urls) = (
+            node.local(),
+            serve(self.like, &self.server, Arc::new(node.clone())),
+        );
+        let caller = Caller {
+            attempt: Some(Arc::new(Attempt::new(Some(b"golden")))),
+            ..Caller::local(urls.main.context())
+        };
+        urls.main
+            .dispatch(request.as_bytes(), &caller)
+            .await
+            .unwrap();
+        let mut ids: Vec<_> = node.local().sessions().requests().collect();
+        ids.retain(|id| before.sessions().get(id).is_none());
+        let parts: Vec<_> = ids
+            .iter()
+            .flat_map(|id| (0..ids.len()).map(|index| part_of(*id, index)))
+            .collect();
+        ids.retain(|id| !parts.contains(id));
+        ids
     }
 
     /// Runs the request with the index `first`, and the other one at a gate or afterwards. Also
@@ -157,9 +210,12 @@ impl Scene {
     ) -> (Ending, usize) {
         let branch = self.branch();
         let gated = Arc::new(GatedBackend::new(branch.clone()));
-        let outer = respond(serve(self.like, gated.clone()), requests[first].clone());
+        let outer = respond(
+            serve(self.like, &self.server, gated.clone()),
+            requests[first].clone(),
+        );
         let inner = respond(
-            serve(self.like, Arc::new(branch.clone())),
+            serve(self.like, &self.server, Arc::new(branch.clone())),
             requests[1 - first].clone(),
         );
         let inner = inner.boxed().shared();
@@ -180,22 +236,38 @@ impl Scene {
     }
 }
 
+async fn fork_a_network_with_the_token(node: &Replica, spec: &ChainSpec) {
+    let mut network = spec.clone();
+    let token = GenesisAccount {
+        code: TOKEN_CODE.parse().unwrap(),
+        ..GenesisAccount::default()
+    };
+    network.genesis.alloc.insert(TOKEN.parse().unwrap(), token);
+    node.set_upstream(Arc::new(Network(Chain::genesis(Arc::new(network)).0)));
+    node.fork(ForkTarget::default()).await.unwrap();
+}
+
+/// Returns the parameters of a payment from the first account, with the fees that the hardfork has.
+fn payment(spec: &ChainSpec, to: &str, fee_cap: u64, tip: u64) -> Value {
+    let mut payment =
+        json!({"from": spec.accounts[0].address, "to": to, "value": 1, "gas": 30_000});
+    if spec.genesis_rules().is_active(Hardfork::London) {
+        payment["maxFeePerGas"] = fee_cap.into();
+        payment["maxPriorityFeePerGas"] = tip.into();
+    } else {
+        payment["gasPrice"] = fee_cap.into();
+    }
+    json!([payment])
+}
+
 fn request(method: &str, params: &str) -> Request {
     format!(r#"{{"jsonrpc":"2.0","id":1,"method":"{method}","params":{params}}}"#)
 }
 
-fn serve(like: Option<Like>, backend: Arc<dyn Backend>) -> Arc<Urls> {
-    let errors = match like {
-        None => ErrorProfile::Geth,
-        Some(Like::Anvil) => ErrorProfile::Anvil,
-        Some(Like::Ganache) => ErrorProfile::Ganache,
-        Some(Like::Hardhat) => ErrorProfile::Hardhat,
-    };
-    let node = Node::new(Limits::default(), Arc::new(RepeatableHost)).imitating(
-        like,
-        errors,
-        backend.local().habits(),
-    );
+fn serve(like: Option<Like>, server: &Server, backend: Arc<dyn Backend>) -> Arc<Urls> {
+    let node = Node::new(server.limits.clone(), Arc::new(RepeatableHost));
+    let mut node = node.imitating(like, server.errors, backend.local().habits());
+    node.failures = server.failures;
     let events = broadcast::channel(1).0;
     Urls::new(node, |node| {
         Context::new(node, backend, events.into(), ExecutionPrinter::default())

@@ -8,7 +8,7 @@ mod client;
 mod examples;
 mod law;
 mod program;
-mod upstream;
+pub(super) mod upstream;
 
 use client::Client;
 use praline_chain::{

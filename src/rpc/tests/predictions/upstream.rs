@@ -41,7 +41,7 @@ pub(super) async fn fork(hardfork: Hardfork) -> Client {
 }
 
 #[derive(Debug)]
-struct Network(Chain);
+pub(in crate::tests) struct Network(pub(in crate::tests) Chain);
 
 type Reply<'a, T> = BoxFuture<'a, Result<T, UpstreamError>>;
 
