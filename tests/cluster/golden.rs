@@ -93,7 +93,7 @@ fn release_to_record(name: &str) -> (Vec<String>, PathBuf) {
 }
 
 /// Returns the older versions that have a flag, or those that lack it. Without any, the test counts as skipped.
-async fn old_programs_by_flag(flag: &str, has_it: bool) -> Vec<Vec<String>> {
+pub(crate) async fn old_programs_by_flag(flag: &str, has_it: bool) -> Vec<Vec<String>> {
     let mut found = Vec::new();
     for old in old_programs() {
         if ended(&old, Path::new("."), &["--help"])
@@ -415,7 +415,7 @@ async fn a_retry_in_a_partly_upgraded_cluster_has_no_second_effect() {
         // Earlier versions ignore the key.
         if ["0.1.0", "0.2.0", "0.3.0"]
             .iter()
-            .any(|keyed| version.contains(keyed))
+            .any(|unkeyed| version.contains(unkeyed))
         {
             continue;
         }

@@ -6,6 +6,7 @@ mod crashes;
 mod damage;
 mod endurance;
 mod faults;
+mod guarantees;
 mod heartbeats;
 mod identity;
 mod machines;
