@@ -250,9 +250,22 @@ impl CallGas {
         if self.is_fixed {
             self.least
         } else if self.takes_any_block {
-            self.least.max(spec.whole_block_gas(block_gas_limit))
+            self.least_on(chain)
+                .max(spec.whole_block_gas(block_gas_limit))
         } else {
-            self.least.max(spec.call_gas(block_gas_limit))
+            self.least_on(chain).max(spec.call_gas(block_gas_limit))
+        }
+    }
+
+    /// Returns the gas that a call has even in a small block. A fork must answer what its provider
+    /// answers, and new state is expensive under Amsterdam, so both have the default of geth.
+    pub(crate) fn least_on(self, chain: &Chain) -> u64 {
+        const GETHS_CALL_GAS: u64 = 200_000_000;
+        let follows_geth = chain.fork().is_some() || chain.head().header.slot_number.is_some();
+        if follows_geth && !self.is_fixed {
+            self.least.max(GETHS_CALL_GAS)
+        } else {
+            self.least
         }
     }
 }

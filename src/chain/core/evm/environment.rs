@@ -63,8 +63,8 @@ pub fn block_environment(spec: &ChainSpec, chain_id: u64, header: &Header) -> Ev
     environment
 }
 
-/// Returns the environment for calls at a block, whose gas limit has no cap. A cap on execution stays where it makes a
-/// reservoir (EIP-8037), so that a call does what its transaction will do.
+/// Returns the environment for calls at a block. As in geth, a call may spend all of its gas on
+/// execution, so it has no reservoir (EIP-8037).
 pub fn call_environment(
     spec: &ChainSpec,
     chain_id: u64,
@@ -77,10 +77,16 @@ pub fn call_environment(
     config.memory_limit = config
         .memory_limit
         .min(limits.call_memory_bytes.value as u64);
-    if !spec.rules(header).is_active(Hardfork::Amsterdam) {
-        config.tx_gas_limit_cap = Some(u64::MAX);
-    }
+    config.tx_gas_limit_cap = Some(u64::MAX);
     environment
+}
+
+/// Gives a call the cap on execution that a transaction has, so that it predicts that transaction.
+#[doc(hidden)]
+pub fn cap_execution(config: &mut CfgEnv, spec: &ChainSpec, rules: &ForkRules) {
+    if rules.is_active(Hardfork::Amsterdam) {
+        config.tx_gas_limit_cap = Some(spec.gas_caps(rules).execution);
+    }
 }
 
 /// Refuses a call that has ended at this node's limit on memory, though its gas would pay for more.

@@ -5,7 +5,7 @@ use alloy::eips::eip7825::MAX_TX_GAS_LIMIT_OSAKA;
 
 /// The highest gas limit of a transaction from Amsterdam on (EIP-8037).
 const TRANSACTION_GAS_MAX: u64 = u32::MAX as u64;
-/// The gas that a call may always use, as in geth.
+/// The gas that a call may always use.
 pub const CALL_GAS_MIN: u64 = 50_000_000;
 /// The most gas that calls inherit from a large block gas limit. It lasts some seconds, which bounds the wait of other
 /// requests.

@@ -27,7 +27,7 @@ use praline_chain_core::{
     evm::{
         console::{self, ConsoleRecorder},
         ecrecover::{self, Signatures},
-        environment::{call_environment, check_memory},
+        environment::{call_environment, cap_execution, check_memory},
     },
     limits::NodeLimits,
     spec::{ChainSpec, ForkRules, habits::CallBaseFee},
@@ -161,13 +161,14 @@ impl<'a> CallExecutor<'a> {
         Ok(())
     }
 
-    /// Makes the call run as its later transaction will: with that one's nonce and prices.
+    /// Makes the call run as its later transaction will: with that one's limits, nonce and prices.
     pub(super) fn imitate_transaction(
         &mut self,
         context: &CallContext<'a>,
         request: &TransactionRequest,
         overrides: Option<&BlockOverrides>,
     ) -> Result<(), CallError> {
+        cap_execution(&mut self.environment.cfg_env, self.spec, &self.rules);
         if let Some(nonce) = request.nonce {
             self.advance_nonce(nonce)?;
         }

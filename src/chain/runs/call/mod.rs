@@ -27,14 +27,14 @@ mod tests;
 
 use alloy::{
     consensus::Header,
-    primitives::{Address, Bytes, Log},
+    primitives::{Address, Bytes, Log, U256},
     rpc::types::{BlockOverrides, TransactionRequest, state::StateOverride},
 };
 use executor::CallExecutor;
 use praline_chain_core::{
     cancel::CancelFlag,
     evm::ecrecover::Signatures,
-    spec::ChainSpec,
+    spec::{CALL_GAS_MIN, ChainSpec},
     state::{BlockHashes, StateError, StateRead},
 };
 use revm::context::result::{ExecutionResult, Output};
@@ -99,7 +99,17 @@ pub struct CallContext<'a> {
 impl CallContext<'_> {
     /// Returns the gas limit of a call: the gas cap, or less if the request says so.
     pub(super) fn gas_limit(&self, request: &TransactionRequest) -> u64 {
-        request.gas.unwrap_or(u64::MAX).min(self.gas_cap)
+        let gas = request.gas.or_else(|| self.affordable_gas(request));
+        gas.unwrap_or(u64::MAX).min(self.gas_cap)
+    }
+
+    /// Returns the gas that the sender can pay for, unless that is less than any call may use. A
+    /// chain with a higher cap thus refuses no call for a lack of funds that other chains answer.
+    fn affordable_gas(&self, request: &TransactionRequest) -> Option<u64> {
+        let price = request.fee_cap().filter(|price| *price > 0)?;
+        let balance = self.state.account(request.from?).ok()??.balance;
+        let gas = balance.checked_sub(request.value.unwrap_or_default())? / U256::from(price);
+        Some(gas.saturating_to()).filter(|gas| *gas >= CALL_GAS_MIN)
     }
 }
 

@@ -25,7 +25,8 @@ use alloy_trie::root::ordered_trie_root_with_encoder;
 use praline_chain_core::{
     block::{BlockRecord, ReceiptRecord, next_slot},
     evm::{
-        block_access_list::AccessListBuilder, environment::call_environment,
+        block_access_list::AccessListBuilder,
+        environment::{call_environment, cap_execution},
         overlay_database::OverlayDatabase,
     },
     spec::{ForkRules, Hardfork},
@@ -186,6 +187,9 @@ impl Simulation<'_> {
             context.cancel.limits(),
         );
         let EvmEnv { cfg_env, block_env } = &mut environment;
+        if self.request.validation {
+            cap_execution(cfg_env, context.spec, &context.spec.rules(header));
+        }
         // `precheck` checks nonces and fees by geth's rules.
         cfg_env.disable_nonce_check = !self.request.validation;
         cfg_env.disable_base_fee = !self.request.validation;

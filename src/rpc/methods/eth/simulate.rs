@@ -45,7 +45,7 @@ async fn simulate_v1(call: Call, asked: Simulation, block: Option<BlockId>) -> R
             block_hash: &|number| block_hash_in(view, number),
             signatures: &chain.settings().signatures,
             gas_cap: call_gas.cap(chain, gas_limit),
-            first_gas_cap: call_gas.least,
+            first_gas_cap: call_gas.least_on(chain),
             cancel: view.cancel_flag(),
             limits,
         };

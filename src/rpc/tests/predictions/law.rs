@@ -126,7 +126,7 @@ impl Trial<'_> {
         apply(client, &case.overrides).await;
         let mined = self.try_out(&request).await;
         for (method, predicted) in predictions {
-            if self.intended_difference(method).is_none() {
+            if self.intended_difference(method, gas).is_none() {
                 self.compare(method, &predicted, &mined);
             }
         }
@@ -144,8 +144,12 @@ impl Trial<'_> {
     }
 
     /// Returns why a call, a trace or a simulation of this case intentionally differs from the block.
-    fn intended_difference(&self, method: &str) -> Option<&'static str> {
+    fn intended_difference(&self, method: &str, gas: u64) -> Option<&'static str> {
         let case = &self.case;
+        let is_validated = method == "eth_simulateV1" && case.is_priced;
+        if self.hardfork >= Hardfork::Amsterdam && gas > 1 << 24 && !is_validated {
+            return Some("as in geth, a call has no cap on execution, and thus no reservoir");
+        }
         let reads_fee = case.reads(Reading::Price) || case.reads(Reading::SenderBalance);
         if reads_fee && !case.is_priced {
             return Some("as in geth, a call without a price pays no fee and reads prices of zero");

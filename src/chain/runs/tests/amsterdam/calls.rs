@@ -53,11 +53,13 @@ fn estimate(node: &TestNode, to: Address, value: u64) -> Result<u64, CallError> 
     })
 }
 
+/// Simulates calls in one block, with validation if they have prices.
 fn simulated(
     node: &TestNode,
     calls: Vec<TransactionRequest>,
     gas_cap: u64,
 ) -> Result<SimulatedBlock, SimulateError> {
+    let validation = calls.iter().all(|call| call.fee_cap().is_some());
     let chain = &node.chain;
     let context = SimulateContext {
         spec: chain.spec(),
@@ -78,7 +80,7 @@ fn simulated(
             ..BlockStateCalls::default()
         }],
         trace_transfers: true,
-        validation: false,
+        validation,
     };
     Ok(simulate(context, &request)?.remove(0))
 }
@@ -184,13 +186,50 @@ fn a_simulation_gets_more_than_geths_gas_when_it_needs_it() {
 }
 
 #[test]
-fn a_simulated_block_has_the_reservoir_the_gas_and_the_logs_of_a_real_one() {
+fn the_cap_on_execution_reaches_only_predictions_of_transactions() {
+    let node = running(HEAVY);
+    let (heavy, gas) = (request(&node, CONTRACT, 0), 200_000_000);
+    let called = in_context(&node, |context| call::call(context, &heavy, None, None));
+    assert!(called.unwrap().gas_used > 1 << 24);
+    let fails = |call| {
+        simulated(&node, vec![call], gas).unwrap().calls[0]
+            .failure
+            .is_some()
+    };
+    assert!(!fails(heavy.clone()));
+    assert!(fails(heavy.clone().max_fee_per_gas(1 << 32)));
+    let listed = in_context(&node, |context| {
+        call::create_access_list(context, &heavy, None)
+    });
+    assert!(listed.unwrap().2.unwrap().contains("out of gas"));
+    assert!(estimate(&node, CONTRACT, 0).is_err());
+}
+
+#[test]
+fn a_priced_call_need_not_afford_a_high_gas_cap() {
+    let node = running(&[0]);
+    let sender =
+        praline_chain_core::state::StateRead::account(node.chain.state(), account(&node, 0));
+    let balance: u128 = sender.unwrap().unwrap().balance.to();
+    for (affordable, is_answered) in [(60_000_000, true), (40_000_000, false)] {
+        let priced = request(&node, CONTRACT, 0).gas_price(balance / affordable);
+        let called = in_context(&node, |context| call::call(context, &priced, None, None));
+        assert_eq!(called.is_ok(), is_answered, "{called:?}");
+    }
+}
+
+#[test]
+fn a_validated_block_has_the_reservoir_the_gas_and_the_logs_of_a_real_one() {
     let node = node_with(
         Hardfork::Amsterdam,
         &[(CONTRACT, WRITER), (CALLER, &calling(Some(50_000), false))],
     );
-    let SimulatedBlock { block, calls } =
-        simulated(&node, vec![request(&node, CALLER, 1)], CALL_GAS_MIN).unwrap();
+    let SimulatedBlock { block, calls } = simulated(
+        &node,
+        vec![request(&node, CALLER, 1).max_fee_per_gas(1 << 32)],
+        CALL_GAS_MIN,
+    )
+    .unwrap();
     assert_eq!((&calls[0].failure, calls[0].logs.len()), (&None, 1));
     assert_eq!(
         (block.header.gas_used, block.header.slot_number),
@@ -241,8 +280,6 @@ fn traces_show_both_kinds_of_gas() {
         [&steps["stateGasUsed"], &store["stateGasCost"]],
         [state, state]
     );
-    assert_eq!(
-        [&store["stateGasReservoir"], &store["gasCost"]],
-        [100_000, 12_100]
-    );
+    // A call has no reservoir, so the step itself pays for the state.
+    assert_eq!(store["gasCost"], 12_100 + state);
 }
