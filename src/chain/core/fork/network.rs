@@ -21,6 +21,9 @@ const OWN_FEES: [u64; 4] = [5_000, 5_003, 42_220, 11_142_220];
 const ARBITRUM: [u64; 3] = [42_161, 42_170, 421_614];
 const ZKSYNC: [u64; 3] = [324, 300, 2_741];
 
+/// The time at which mainnet activates Amsterdam, which alloy's schedule lacks.
+const MAINNET_AMSTERDAM_TIME: u64 = 1_800_974_423;
+
 /// The fields of Ethereum's blocks up to Amsterdam, and those that clients add.
 const KNOWN_FIELDS: &str = "hash parentHash sha3Uncles miner stateRoot transactionsRoot receiptsRoot logsBloom \
     difficulty number gasLimit gasUsed timestamp extraData mixHash nonce baseFeePerGas withdrawalsRoot blobGasUsed \
@@ -135,6 +138,9 @@ impl UpstreamBlock<'_> {
             _ => return None,
         };
         let (time, number) = (self.header.timestamp, self.header.number);
+        if self.chain_id == 1 && time >= MAINNET_AMSTERDAM_TIME {
+            return Some(Hardfork::Amsterdam);
+        }
         let is_active = |fork: &Hardfork| {
             schedule.iter().any(|(name, condition)| {
                 *name == fork.ethereum() && condition.active_at_timestamp_or_number(time, number)
