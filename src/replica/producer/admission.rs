@@ -68,7 +68,11 @@ pub(super) fn admit(
         chain.mining_timestamp(now_ms)?;
         chain.check_automine_fees(&transaction, now_ms)?;
     }
-    let nonce = account.map_or(0, |account| account.nonce);
+    let account = account.unwrap_or_default();
+    if chain.habits().has_geths_limits && !transaction.is_deposit() {
+        pool.check_as_geth(&transaction, &account)?;
+    }
+    let nonce = account.nonce;
     let waiting = pool.by_nonce(transaction.sender, transaction.nonce());
     validate::against_waiting(&transaction, waiting.map(|waiting| &**waiting))?;
     pool.check_room(&transaction, limits)?;

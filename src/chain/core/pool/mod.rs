@@ -11,6 +11,7 @@
 mod codec;
 mod delayed;
 mod executable;
+mod geth;
 mod l2;
 mod queue;
 mod ready;

@@ -7,6 +7,7 @@
 #[cfg(test)]
 mod tests;
 
+use super::geth;
 use crate::{
     Rejection,
     block::BYTES_ROOM,
@@ -48,7 +49,7 @@ pub fn stateless(transaction: &SignedTransaction, rules: &Rules<'_>) -> Result<(
         return limits(transaction, rules);
     }
     if rules.spec.local().habits.has_geths_limits {
-        geths_limits(transaction, &rules.forks)?;
+        geth::check_alone(transaction, &rules.forks)?;
     }
     type_allowed(envelope.ty(), &rules.forks)?;
     if let Some(got) = envelope.chain_id()
@@ -100,6 +101,11 @@ pub fn stateless(transaction: &SignedTransaction, rules: &Rules<'_>) -> Result<(
         return Err(Rejection::InvalidTransaction(format!(
             "intrinsic gas too high: {least} is above the cap of {cap} on execution gas"
         )));
+    }
+    if rules.spec.local().habits.has_geths_limits && transaction.tip_cap() == 0 {
+        return Err(Rejection::InvalidTransaction(
+            "transaction gas price below minimum: gas tip cap 0, minimum needed 1".into(),
+        ));
     }
     blobs(transaction, &rules.forks)?;
     if envelope.authorization_list().is_some_and(<[_]>::is_empty) {
@@ -221,37 +227,6 @@ pub(crate) fn type_allowed(tx_type: u8, rules: &ForkRules) -> Result<(), Rejecti
     })
 }
 
-/// Refuses what geth refuses unless it is configured otherwise, in its order and with its messages.
-fn geths_limits(transaction: &SignedTransaction, forks: &ForkRules) -> Result<(), Rejection> {
-    const ETHER: u128 = 1_000_000_000_000_000_000;
-    let refuse = |reason: String| Err(Rejection::InvalidTransaction(reason));
-    let (envelope, gas) = (&transaction.envelope, transaction.envelope.gas_limit());
-    let fee = transaction.fee_cap().saturating_mul(gas.into());
-    if fee > ETHER {
-        #[allow(clippy::cast_precision_loss)] // the message has two decimals
-        let fee = fee as f64 / ETHER as f64;
-        return refuse(format!(
-            "tx fee ({fee:.2} ether) exceeds the configured cap (1.00 ether)"
-        ));
-    }
-    if envelope.chain_id().is_none() && forks.is_active(Hardfork::SpuriousDragon) {
-        return refuse("only replay-protected (EIP-155) transactions allowed over RPC".to_owned());
-    }
-    let (size, limit) = match transaction.sidecar {
-        Some(_) => (transaction.network_encoding().len(), 1 << 20),
-        None => (envelope.encode_2718_len(), 128 << 10),
-    };
-    if size > limit {
-        return refuse(format!(
-            "oversized data: transaction size {size}, limit {limit}"
-        ));
-    }
-    match forks.gas_caps().transaction {
-        cap if gas > cap => Err(Rejection::GasLimitTooHigh { cap, gas }),
-        _ => Ok(()),
-    }
-}
-
 fn limits(transaction: &SignedTransaction, rules: &Rules<'_>) -> Result<(), Rejection> {
     let (spec, envelope) = (rules.spec, &transaction.envelope);
     if envelope.is_create() && rules.forks.is_active(Hardfork::Shanghai) {
@@ -269,12 +244,12 @@ fn limits(transaction: &SignedTransaction, rules: &Rules<'_>) -> Result<(), Reje
         )));
     }
     let gas = envelope.gas_limit();
-    if gas > spec.gas_in_block(rules.block_gas_limit) {
-        return Err(Rejection::ExceedsBlockGasLimit);
-    }
     let cap = spec.gas_caps(&rules.forks).transaction;
     if gas > cap {
         return Err(Rejection::GasLimitTooHigh { cap, gas });
+    }
+    if gas > spec.gas_in_block(rules.block_gas_limit) {
+        return Err(Rejection::ExceedsBlockGasLimit);
     }
     if envelope.nonce() == u64::MAX {
         return Err(Rejection::NonceMax(transaction.sender));

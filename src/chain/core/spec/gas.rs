@@ -49,7 +49,12 @@ impl ChainSpec {
         }
         let has_reservoir = rules.is_active(Hardfork::Amsterdam) && self.limits.block_gas_limit;
         GasCaps {
-            transaction: u64::MAX,
+            // A restart can change this habit, so it decides what is admitted but not how it runs.
+            transaction: if self.local().habits.has_geths_limits {
+                caps.transaction
+            } else {
+                u64::MAX
+            },
             execution: if has_reservoir {
                 caps.execution
             } else {

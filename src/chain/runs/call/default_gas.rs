@@ -23,7 +23,9 @@ pub fn default_gas<E>(
     } else {
         Precision::Tolerant
     };
-    match chain.spec().dev.default_transaction_gas {
+    let caps = chain.spec().gas_caps(&forks);
+    let configured = chain.spec().dev.default_transaction_gas;
+    match configured.map(|gas| gas.min(caps.transaction)) {
         gas if SendRule::ServesAsEstimate.is_in(rules) => {
             Ok(estimate(precision)?.max(gas.unwrap_or_default()))
         }
@@ -36,7 +38,12 @@ pub fn default_gas<E>(
                 return Err(error);
             }
             let whole_block = chain.usable_gas_limit(chain.settings().block_gas_limit);
-            Ok(whole_block.min(chain.spec().gas_caps(&forks).transaction))
+            // The fee for a whole block of Amsterdam can exceed geth's cap on fees.
+            Ok(whole_block.min(if chain.habits().has_geths_limits {
+                forks.gas_caps().execution
+            } else {
+                caps.transaction
+            }))
         }),
     }
 }
