@@ -15,7 +15,9 @@ use praline_chain::{
     Chain, Rejection,
     cancel::{CancelFlag, NEVER_CANCELLED},
     command::{Command, Permission, Rule, Write},
-    evm::call::{CallContext, CallError, Precision, default_gas, estimate_gas_to},
+    evm::call::{
+        CallContext, CallError, LaterBlocks, Precision, default_gas, estimate_for_sending,
+    },
     facts::MissingFacts,
     pending::PendingBlock,
     pool::validate::{self, Rules},
@@ -272,7 +274,8 @@ pub(crate) fn estimate(
         cancel,
     };
     let block = chain.lowered_fee_for(request);
-    let estimated = estimate_gas_to(precision, &context, request, None, block.as_ref(), false);
+    let (overrides, later) = ((None, block.as_ref()), Some(LaterBlocks { chain, now_ms }));
+    let estimated = estimate_for_sending(precision, &context, request, overrides, later, false);
     estimated.result.map_err(|error| match error {
         CallError::Reverted { reason, data } => Rejection::Reverted { reason, data },
         CallError::Rejected(rejection) => rejection,

@@ -3,6 +3,7 @@
 mod amsterdam;
 mod batches;
 mod cheats;
+mod estimates;
 mod execution_apis;
 mod frameworks;
 mod habits;

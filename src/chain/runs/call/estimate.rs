@@ -1,7 +1,8 @@
 //! Implements `eth_estimateGas` after geth's `eth/gasestimator`.
 
 use super::{
-    CallContext, CallError, WithConsole, executor::CallExecutor, inner_failures::InnerFailures,
+    CallContext, CallError, LaterBlocks, WithConsole, executor::CallExecutor,
+    inner_failures::InnerFailures,
 };
 use alloy::{
     eips::eip4844::DATA_GAS_PER_BLOB,
@@ -68,22 +69,52 @@ pub fn estimate_gas_to(
     block_overrides: Option<&BlockOverrides>,
     record_console: bool,
 ) -> WithConsole<Result<u64, CallError>> {
-    let executor = CallExecutor::new(context, request, state_overrides, block_overrides);
-    let executor = executor.and_then(|mut executor| {
-        executor.imitate_transaction(context, request, block_overrides)?;
+    let overrides = (state_overrides, block_overrides);
+    estimate_for_sending(precision, context, request, overrides, None, record_console)
+}
+
+/// Does the same as [`estimate_gas_to`], and also covers the later blocks in which the transaction
+/// may be mined. A contract that accrues interest, for example, needs more gas a second later.
+#[doc(hidden)]
+pub fn estimate_for_sending(
+    precision: Precision,
+    context: &CallContext<'_>,
+    request: &TransactionRequest,
+    (state, block): (Option<&StateOverride>, Option<&BlockOverrides>),
+    later: Option<LaterBlocks<'_>>,
+    record_console: bool,
+) -> WithConsole<Result<u64, CallError>> {
+    let executor_in = |block: Option<&BlockOverrides>| {
+        let mut executor = CallExecutor::new(context, request, state, block)?;
+        executor.imitate_transaction(context, request, block)?;
         Ok(executor)
-    });
-    WithConsole::record(executor, record_console, |executor| {
-        search(precision, context, request, executor)
+    };
+    WithConsole::record(executor_in(block), record_console, |executor| {
+        let (mut gas, first_run) = search(precision, context, request, executor)?;
+        let later = later.filter(|later| first_run.reads_time || later.may_leave(&executor.rules));
+        for block in later.map_or_else(Vec::new, |later| later.after(context.header, block)) {
+            let mut executor = executor_in(Some(&block))?;
+            if matches!(succeeds(&mut executor, gas, Some(&first_run)), Ok(true)) {
+                continue;
+            }
+            match search(precision, context, request, &mut executor) {
+                Ok((needed, _)) => gas = gas.max(needed),
+                Err(error @ CallError::State(_)) => return Err(error),
+                // No gas would help in that block, for example because a deadline has passed.
+                Err(_) => {}
+            }
+        }
+        Ok(gas)
     })
 }
 
+/// Returns the estimate for the executor's block, and what the run with the most gas has shown.
 fn search(
     precision: Precision,
     context: &CallContext<'_>,
     request: &TransactionRequest,
     executor: &mut CallExecutor<'_>,
-) -> Result<u64, CallError> {
+) -> Result<(u64, InnerFailures), CallError> {
     let rules = executor.rules;
     let transaction = &executor.transaction;
     let least = transfer_gas(
@@ -99,7 +130,7 @@ fn search(
     };
     // The attempt is needed, because an access list or a new account costs more.
     if is_transfer && least <= highest && succeeds(executor, least, None)? {
-        return Ok(least);
+        return Ok((least, InnerFailures::default()));
     }
     let Some((result, failures)) = with_intrinsic_gas(executor.run_watched(highest))? else {
         return Err(CallError::AllowanceExceeded(highest));
@@ -116,8 +147,13 @@ fn search(
     let peak = gas.total_gas_spent().max(gas.tx_gas_used());
     // What a new account costs is exact, too (EIP-8037).
     let tries_peak = precision != Precision::Tolerant || (is_transfer && rules.has_state_gas());
-    if tries_peak && succeeds(executor, peak, allowed)? {
-        return Ok(peak);
+    // Ethereum's cap may be off here, but a failing inner call that burns all gas is no reason to
+    // exceed it.
+    let cap = rules.gas_caps().transaction;
+    let fits_cap = highest > cap && peak > cap / 2 && succeeds(executor, cap, allowed)?;
+    let highest = if fits_cap { cap } else { highest };
+    if tries_peak && peak <= highest && succeeds(executor, peak, allowed)? {
+        return Ok((peak, failures));
     }
     // The call fails with `low` and succeeds with `high`.
     let mut low = gas.tx_gas_used().saturating_sub(1);
@@ -134,7 +170,8 @@ fn search(
         Precision::Exact => |_, _| false,
         Precision::Tolerant | Precision::SpentFirst => close_enough,
     };
-    bisect(low, high, is_close, |gas| succeeds(executor, gas, allowed))
+    let gas = bisect(low, high, is_close, |gas| succeeds(executor, gas, allowed))?;
+    Ok((gas, failures))
 }
 
 /// Returns the least gas that is enough, where `low` is not and `high` is, as soon as the two are close.

@@ -4,7 +4,11 @@
 use alloy::primitives::{Address, map::HashMap};
 use revm::{
     Inspector,
-    interpreter::{CallInputs, CallOutcome, CreateInputs, CreateOutcome, InstructionResult},
+    bytecode::opcode::{NUMBER, TIMESTAMP},
+    interpreter::{
+        CallInputs, CallOutcome, CreateInputs, CreateOutcome, InstructionResult, Interpreter,
+        interpreter_types::Jumps as _,
+    },
 };
 
 /// The place of a failure, and its kind.
@@ -23,6 +27,8 @@ pub(crate) struct InnerFailures {
     /// The number of open frames.
     depth: usize,
     has_inner_frames: bool,
+    /// Whether the run has read its block's timestamp or number.
+    pub(super) reads_time: bool,
     counts: HashMap<Failure, usize>,
 }
 
@@ -57,6 +63,10 @@ impl InnerFailures {
 }
 
 impl<C> Inspector<C> for InnerFailures {
+    fn step(&mut self, interpreter: &mut Interpreter, _: &mut C) {
+        self.reads_time |= matches!(interpreter.bytecode.opcode(), TIMESTAMP | NUMBER);
+    }
+
     fn call(&mut self, _: &mut C, _: &mut CallInputs) -> Option<CallOutcome> {
         self.enter();
         None

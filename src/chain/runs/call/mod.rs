@@ -19,6 +19,7 @@ pub(super) mod estimate;
 pub(super) mod executor;
 pub(super) mod halt;
 pub(super) mod inner_failures;
+mod later_blocks;
 pub(super) mod overrides;
 pub(super) mod reason;
 pub(super) mod request;
@@ -42,7 +43,10 @@ use revm::context::result::{ExecutionResult, Output};
 pub use access_list::create_access_list;
 pub use estimate::{Precision, estimate_gas, estimate_gas_to, estimate_gas_with_console};
 #[doc(hidden)]
-pub use {default_gas::default_gas, halt::HaltKind};
+pub use {
+    default_gas::default_gas, estimate::estimate_for_sending, halt::HaltKind,
+    later_blocks::LaterBlocks,
+};
 
 /// The error of a call, with geth's message.
 #[derive(Debug, thiserror::Error)]

@@ -20,9 +20,12 @@ use alloy::{
     eips::BlockId,
     rpc::types::{BlockOverrides, TransactionRequest, state::StateOverride},
 };
-use praline_chain::evm::{
-    call::{self, CallContext, CallError, CallResult},
-    trace::{TracedCall, failure::call_failure, tree::call_with_named_tree},
+use praline_chain::{
+    Chain,
+    evm::{
+        call::{self, CallContext, CallError, CallResult, LaterBlocks},
+        trace::{TracedCall, failure::call_failure, tree::call_with_named_tree},
+    },
 };
 use std::sync::Arc;
 
@@ -176,19 +179,17 @@ async fn estimate(call: &Call, asked: Arc<TracedCall>, id: BlockId) -> RpcResult
     let conventions = call.node.conventions;
     let wants_failure = conventions.locates_failures;
     let console = call.printer().wants_console();
-    let (estimated, failure) = run_at(call, id, asked.request.gas, move |context| {
+    let (call_gas, now_ms) = (call_gas(call, asked.request.gas), call.backend.now_ms());
+    let run = move |chain: &Chain, context: &CallContext<'_>| {
         let (request, state, block) = (&asked.request, asked.state.as_ref(), asked.block.as_ref());
         if !conventions.estimates_unfunded {
             call_defaults::check_value(context, request, state)?;
         }
-        let estimated = call::estimate_gas_to(
-            conventions.estimates,
-            context,
-            request,
-            state,
-            block,
-            console,
-        );
+        // Some clients name the latest block when they estimate a transaction that they will send.
+        let later = (id.is_pending() || id.is_latest()).then_some(LaterBlocks { chain, now_ms });
+        let (precision, overrides) = (conventions.estimates, (state, block));
+        let estimated =
+            call::estimate_for_sending(precision, context, request, overrides, later, console);
         let failure = match estimated.result {
             Err(CallError::Reverted { .. } | CallError::Halted(_)) if wants_failure => {
                 call_failure(context, request, state, block)?
@@ -196,8 +197,10 @@ async fn estimate(call: &Call, asked: Arc<TracedCall>, id: BlockId) -> RpcResult
             _ => None,
         };
         Ok((estimated, failure))
-    })
-    .await?;
+    };
+    let (estimated, failure) = call
+        .run_on_view(move |view| at(view, id, call_gas, |context| run(view.chain(), context)))
+        .await?;
     call.printer().print_console(&estimated.console);
     if let Some(failure) = failure {
         return Err(RpcError::failed(&failure).because(Cause::Located(failure)));

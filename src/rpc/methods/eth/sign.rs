@@ -26,7 +26,7 @@ use praline_chain::{
     Chain, Rejection,
     accounts::DevAccount,
     command::{Permission, Rule, SendRule},
-    evm::call::{default_gas, estimate_gas_to},
+    evm::call::{LaterBlocks, default_gas, estimate_for_sending},
     keyring::passphrase_hash,
     view::View,
 };
@@ -139,7 +139,10 @@ async fn complete(
                 if checks_value {
                     check_value(context, &request, None)?;
                 }
-                Ok(estimate_gas_to(precision, context, &request, None, None, false).result?)
+                let later = Some(LaterBlocks { chain, now_ms });
+                let estimated =
+                    estimate_for_sending(precision, context, &request, (None, None), later, false);
+                Ok(estimated.result?)
             })
         };
         if request.gas.is_none() {
