@@ -96,6 +96,7 @@ step geth-blocks             weekly  shared:go        900 "$clients ~go"        
 step geth-answers            weekly  shared:go        300 "$clients ~go"                    tests/go/run.sh ./answers
 step geth-forks              weekly  shared:go        600 "$clients pip ~go"                test_geth_forks
 step offline                 weekly  shared           400 "$clients pip"                    as_one_test node tests/clients/offline.mjs
+step anvils                  weekly  shared           120 "$projects"                       test_anvils
 step hardhats                weekly  shared           600 "$peers retry"                    test_older_hardhats
 step newest                  weekly  shared           600 "$projects +python"               scripts/test_newest.sh
 step accuracy                weekly  shared          1800 "$projects"                       test_accuracy
@@ -217,6 +218,8 @@ test_drop_in() {
 }
 
 test_stand_ins() { scripts/npm_install.sh tests/npm/ganache && test_files ../npm/ganache/{api,install}.test.mjs; }
+
+test_anvils() { scripts/npm_install.sh tests/projects/anvils && test_files anvils/test.mjs; }
 
 test_older_hardhats() { node tests/projects/install.mjs plugin/versions && test_files plugin/versions/test.mjs; }
 

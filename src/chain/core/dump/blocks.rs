@@ -10,9 +10,13 @@ use crate::{
     transaction::{Envelope, SignedTransaction},
 };
 use alloy::{
-    consensus::{Header, constants::EMPTY_WITHDRAWALS, transaction::SignerRecoverable as _},
+    consensus::{
+        Header,
+        constants::EMPTY_WITHDRAWALS,
+        transaction::{SignerRecoverable as _, to_eip155_value},
+    },
     eips::eip2718::{Decodable2718 as _, Encodable2718 as _},
-    primitives::{Address, B256, keccak256},
+    primitives::{Address, B256, U64, keccak256},
 };
 use praline_types::parsed_json_bytes;
 use serde::Deserialize as _;
@@ -168,20 +172,24 @@ pub(super) fn record(
                 "only some transactions of block {number} have a receipt"
             )));
         }
-        let transaction = transaction(json, mined.map(|mined| mined.info.from), number)?;
+        let mut transaction = transaction(json, mined.map(|mined| mined.info.from), number)?;
+        let deposit_nonce = mined.and_then(|mined| mined.receipt.deposit_nonce);
+        if let Some((deposit, nonce)) = transaction.deposit().zip(deposit_nonce) {
+            transaction = SignedTransaction::of_deposit(&deposit, nonce);
+        }
         let own = *transaction.hash();
         transactions.push(Arc::new(transaction));
         let Some(mined) = mined else { continue };
         let alias = mined.info.transaction_hash.filter(|alias| *alias != own);
         aliases.extend(alias.map(|alias| (alias, own)));
         receipts.push(ReceiptRecord {
-            receipt: mined.receipt.clone(),
+            receipt: mined.receipt.envelope.clone(),
             gas_used: mined.info.gas_used,
             contract_address: mined.info.contract_address,
             first_log_index,
             l2: mined.l2.clone(),
         });
-        first_log_index += mined.receipt.logs().len() as u64;
+        first_log_index += mined.receipt.envelope.logs().len() as u64;
     }
     let withdrawals = block.withdrawals.clone().unwrap_or_default();
     let access_list = block.access_list.clone();
@@ -231,6 +239,7 @@ pub(super) fn transaction(
         ("EIP1559", "0x2"),
         ("EIP4844", "0x3"),
         ("EIP7702", "0x4"),
+        ("Deposit", "0x7e"),
     ];
     for (name, tx_type) in old_names {
         if let Some(fields) = inner.get_mut(name) {
@@ -239,6 +248,16 @@ pub(super) fn transaction(
             let fields = fields.ok_or_else(|| malformed(format!("`{name}` is not an object")))?;
             fields.insert("type".to_owned(), tx_type.into());
         }
+    }
+    if inner["type"] == "0x7e" {
+        let deposit =
+            serde_json::from_value(inner).map_err(|error| malformed(error.to_string()))?;
+        return Ok(SignedTransaction::of_deposit(&deposit, 0));
+    }
+    if inner["type"] == "0x0" && (inner["v"] == "0x0" || inner["v"] == "0x1") {
+        // Up to 1.5, anvil writes a legacy transaction's parity in place of its `v` (EIP-155).
+        let chain_id = U64::deserialize(&inner["chainId"]).ok().map(|id| id.to());
+        inner["v"] = format!("{:#x}", to_eip155_value(inner["v"] == "0x1", chain_id)).into();
     }
     let envelope: Envelope =
         serde_json::from_value(inner).map_err(|error| malformed(error.to_string()))?;

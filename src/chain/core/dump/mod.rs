@@ -192,13 +192,20 @@ struct MinedTransaction {
     #[serde(deserialize_with = "info")]
     info: TransactionInfo,
     #[serde(deserialize_with = "receipt")]
-    receipt: ReceiptEnvelope,
+    receipt: DumpedReceipt,
     block_hash: B256,
     #[serde(default, deserialize_with = "optional_number")]
     block_number: Option<u64>,
     /// The fields that an L2 adds to the receipt; anvil has none.
     #[serde(default)]
     l2: Option<Box<crate::l2::L2Receipt>>,
+}
+
+#[derive(Clone, Debug)]
+struct DumpedReceipt {
+    envelope: ReceiptEnvelope,
+    /// The nonce of a deposit of the OP Stack, which anvil records only in the receipt.
+    deposit_nonce: Option<u64>,
 }
 
 #[derive(Clone, Debug, Deserialize)]
@@ -395,12 +402,25 @@ fn info<'de, D: Deserializer<'de>>(deserializer: D) -> Result<TransactionInfo, D
 const RECEIPT_BYTES_MAX: usize = 256 << 20;
 
 /// Parses a receipt. alloy first builds a tree of all its values, also of unknown fields.
-fn receipt<'de, D: Deserializer<'de>>(deserializer: D) -> Result<ReceiptEnvelope, D::Error> {
+fn receipt<'de, D: Deserializer<'de>>(deserializer: D) -> Result<DumpedReceipt, D::Error> {
     let text = Box::<RawValue>::deserialize(deserializer)?;
     if parsed_json_bytes(text.get().as_bytes()) > RECEIPT_BYTES_MAX {
         return Err(de::Error::custom("a receipt has too many values"));
     }
-    serde_json::from_str(text.get()).map_err(de::Error::custom)
+    let (envelope, deposit_nonce) = match serde_json::from_str(text.get()) {
+        Ok(envelope) => (envelope, None),
+        Err(error) => match serde_json::from_str(text.get()) {
+            Ok(op_alloy_consensus::OpReceiptEnvelope::Deposit(deposit)) => {
+                let plain = ReceiptEnvelope::Legacy(deposit.receipt.inner.into());
+                (plain, deposit.receipt.deposit_nonce)
+            }
+            _ => return Err(de::Error::custom(error)),
+        },
+    };
+    Ok(DumpedReceipt {
+        envelope,
+        deposit_nonce,
+    })
 }
 
 /// The longest text of a number.

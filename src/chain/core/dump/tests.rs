@@ -389,3 +389,26 @@ fn an_old_form_of_a_transaction_that_is_no_object_is_refused() {
     let error = blocks::transaction(&json, None, 1).unwrap_err();
     assert!(error.to_string().contains("not an object"), "{error}");
 }
+
+#[test]
+fn older_forms_of_anvils_transactions_are_read() {
+    let read = |json: serde_json::Value| {
+        let json = serde_json::value::to_raw_value(&json).unwrap();
+        blocks::transaction(&json, Some(TO), 1).unwrap()
+    };
+    for (chain_id, parity, v) in [(Some("0x1"), "0x0", "0x25"), (None, "0x1", "0x1c")] {
+        let fields = |v| {
+            serde_json::json!({
+                "chainId": chain_id, "nonce": "0x0", "gasPrice": "0x1", "gas": "0x5208", "to": TO,
+                "value": "0x0", "input": "0x", "r": "0x1", "s": "0x1", "v": v, "hash": B256::ZERO,
+            })
+        };
+        let old = read(serde_json::json!({"transaction": {"Legacy": fields(parity)}}));
+        assert_eq!(old.hash(), read(fields(v)).hash());
+    }
+    let deposit = read(serde_json::json!({"transaction": {"Deposit": {
+        "sourceHash": B256::ZERO, "from": TO, "to": TO, "mint": "0x7", "value": "0x0",
+        "gas": "0x10000", "input": "0x",
+    }}}));
+    assert_eq!(deposit.deposit().unwrap().mint, 7);
+}
