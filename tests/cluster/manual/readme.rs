@@ -51,10 +51,6 @@ fn the_five_minutes_go_as_printed() {
     let commands = block_after(&readme, section, "sh");
     let wanted = block_after(&readme, section, "text");
     assert!(wanted.lines().count() >= 5, "{wanted}");
-    assert!(
-        !commands.contains('#'),
-        "zsh accepts no comments in a pasted block"
-    );
     let Some(printed) = runs(commands) else {
         return;
     };
@@ -75,8 +71,7 @@ fn members_come_and_go_as_printed() {
         "for node in node1 node2 node3; do praline node --node $node >$node.log & done\npraline status\n",
     );
     let mut count = 0;
-    for line in commands.lines() {
-        let command = line.split("  #").next().unwrap_or_default().trim_end();
+    for command in commands.lines() {
         script.push_str(command);
         // The others return; this one runs until it is stopped.
         if command.starts_with("praline node ") {

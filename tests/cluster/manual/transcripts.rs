@@ -3,8 +3,8 @@
 //! Each `##` section gets a new cluster of three nodes, whose leader is `node1`. In its `sh` blocks:
 //!
 //! - A line that begins with `praline --` has the cluster's flags.
-//! - A comment has the last line of output of the commands before it. In it, `…` stands for any text, or for further
-//!   items or fields.
+//! - The next `text` block has the last line of their output. In it, `…` stands for any text, or
+//!   for further items or fields.
 //! - The default ports stand for free ones, and `https://eth.example` for another node of the test.
 //!
 //! A block before the first section sets variables for all examples.
@@ -65,17 +65,20 @@ fn is_assignment(line: &str) -> bool {
 /// Returns the flags and the examples of a section.
 fn parse(section: &str) -> (Vec<&str>, Vec<Example>) {
     let (mut flags, mut examples) = (Vec::new(), Vec::<Example>::new());
-    for line in blocks(section, "sh").into_iter().flat_map(str::lines) {
-        if line.starts_with("praline --") {
+    let mut language = "";
+    for line in section.lines() {
+        if let Some(name) = line.strip_prefix("```") {
+            language = name;
+        } else if language == "sh" && line.starts_with("praline --") {
             // Every second part is in quotes.
             let parts = line["praline".len()..].split('"').enumerate();
             flags.extend(parts.flat_map(|(index, part)| match index % 2 {
                 0 => part.split_whitespace().collect(),
                 _ => vec![part],
             }));
-        } else if let Some(result) = line.strip_prefix("# ") {
-            examples.last_mut().unwrap().result.push_str(result);
-        } else {
+        } else if language == "text" {
+            examples.last_mut().unwrap().result.push_str(line);
+        } else if language == "sh" {
             if examples.last().is_none_or(|last| !last.result.is_empty()) {
                 examples.push(Example::default());
             }
