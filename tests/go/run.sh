@@ -19,6 +19,7 @@ rm -rf generated
 mkdir -p generated/{guide,bin}
 node ../clients/lib/contracts.mjs | go run ./cmd/bindings
 awk -v languages=go -v directory=generated/guide -f examples.awk "$root/docs/go-java.md"
+cp testdata/elsewhere_test.go generated/guide
 # The guide's helper looks for `praline` on the path.
 ln -s "$PRALINE" generated/bin/praline
 PATH=$PWD/generated/bin:$PATH
