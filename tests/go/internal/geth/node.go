@@ -8,6 +8,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/core"
 	"github.com/ethereum/go-ethereum/core/rawdb"
+	"github.com/ethereum/go-ethereum/core/txpool"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/eth"
 	"github.com/ethereum/go-ethereum/eth/ethconfig"
@@ -34,6 +35,7 @@ type Options struct {
 type Node struct {
 	*node.Node
 	chain *core.BlockChain
+	pool  *txpool.TxPool
 }
 
 // Start runs a node.
@@ -58,7 +60,7 @@ func Start(options Options) (*Node, error) {
 	if err != nil {
 		return nil, errors.Join(err, stack.Close())
 	}
-	return &Node{stack, service.BlockChain()}, nil
+	return &Node{stack, service.BlockChain(), service.TxPool()}, nil
 }
 
 func register(stack *node.Node, options Options) (*eth.Ethereum, error) {
@@ -93,6 +95,9 @@ func (n *Node) Import(blocks types.Blocks) error {
 	n.chain.SetFinalized(n.Head())
 	return awaitIndex(n.chain)
 }
+
+// SettlePool waits until the pool has sorted its transactions, which it does in the background.
+func (n *Node) SettlePool() error { return n.pool.Sync() }
 
 // Head returns the header of the latest block.
 func (n *Node) Head() *types.Header { return n.chain.CurrentBlock() }

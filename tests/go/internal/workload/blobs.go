@@ -3,6 +3,7 @@ package workload
 import (
 	"slices"
 	"sync"
+	"testing"
 
 	"github.com/ethereum/go-ethereum/consensus/misc/eip4844"
 	"github.com/ethereum/go-ethereum/core/types"
@@ -27,7 +28,7 @@ var (
 // fillWithBlobs sends more blobs than a block holds, which also raises the excess blob gas.
 func (w *Workload) fillWithBlobs() {
 	const perTransaction = 3
-	sidecar := w.sidecar(perTransaction)
+	sidecar := Sidecar(w.t, perTransaction, w.rules().IsOsaka)
 	for range eip4844.MaxBlobsPerBlock(w.config, w.head.Time+BlockTime)/perTransaction + 1 {
 		sender, call := pick(w, senders...), w.programCall()
 		tip, feeCap := w.fees()
@@ -40,17 +41,18 @@ func (w *Workload) fillWithBlobs() {
 	}
 }
 
-func (w *Workload) sidecar(count int) *types.BlobTxSidecar {
-	committed := check.Must(commitment())(w.t)
+// Sidecar returns a number of blobs with their proofs.
+func Sidecar(t testing.TB, count int, hasCellProofs bool) *types.BlobTxSidecar {
+	committed := check.Must(commitment())(t)
 	sidecar := &types.BlobTxSidecar{
 		Blobs:       slices.Repeat([]kzg4844.Blob{blob}, count),
 		Commitments: slices.Repeat([]kzg4844.Commitment{committed}, count),
 	}
-	if w.rules().IsOsaka {
+	if hasCellProofs {
 		sidecar.Version = types.BlobSidecarVersion1
-		sidecar.Proofs = slices.Repeat(check.Must(cellProofs())(w.t), count)
+		sidecar.Proofs = slices.Repeat(check.Must(cellProofs())(t), count)
 	} else {
-		proof := check.Must(kzg4844.ComputeBlobProof(&blob, committed))(w.t)
+		proof := check.Must(kzg4844.ComputeBlobProof(&blob, committed))(t)
 		sidecar.Proofs = slices.Repeat([]kzg4844.Proof{proof}, count)
 	}
 	return sidecar
