@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"reflect"
 	"regexp"
 	"slices"
 	"testing"
@@ -21,21 +22,25 @@ import (
 var verbose = flag.Bool("answers", false, "print both whole answers with each difference")
 
 func TestAnswers(t *testing.T) {
-	report := report{matched: map[*regexp.Regexp]bool{}, excused: map[string]bool{}}
+	report := report{
+		matched: map[*regexp.Regexp]bool{}, candidates: map[string][]excuse{}, tried: map[string]int{},
+	}
 	skippedAny := false
 	for _, hardfork := range []string{geth.DefaultHardfork, "amsterdam"} {
 		twins := startTwins(t, hardfork)
-		survey := twins.survey(t)
-		for _, method := range survey.methods {
-			ran := false
-			t.Run(hardfork+"/"+method, func(t *testing.T) {
-				ran = true
-				report.compare(t, twins, hardfork, method, survey.questions[method])
-			})
-			skippedAny = skippedAny || !ran
+		first := twins.survey(t)
+		for _, round := range []*survey{first, twins.pendingSurvey(t)} {
+			for _, method := range round.methods {
+				ran := false
+				t.Run(hardfork+"/"+method, func(t *testing.T) {
+					ran = true
+					report.compare(t, twins, hardfork, method, round.questions[method])
+				})
+				skippedAny = skippedAny || !ran
+			}
 		}
 		t.Run(hardfork+"/each shared method is compared", func(t *testing.T) {
-			checkCoverage(t, twins.geth, survey)
+			checkCoverage(t, twins.geth, first)
 		})
 	}
 	t.Logf("%d requests, of which %d got identical answers", report.asked, report.identical)
@@ -45,10 +50,15 @@ func TestAnswers(t *testing.T) {
 			t.Skip("only a whole run meets every difference")
 		}
 		for _, known := range knownDifferences {
-			for _, pattern := range known.patterns {
-				if !report.matched[pattern] {
-					t.Errorf("nothing matches %s any more: %s", pattern, known.reason)
+			for _, excuse := range known.excuses {
+				if !report.matched[excuse.pattern] {
+					t.Errorf("nothing matches %s any more: %s", excuse.pattern, known.reason)
 				}
+			}
+		}
+		for _, lie := range falseAnswers {
+			if report.tried[lie.name] == 0 {
+				t.Errorf("no question leads to the false answer %q", lie.name)
 			}
 		}
 	})
@@ -57,8 +67,10 @@ func TestAnswers(t *testing.T) {
 type report struct {
 	asked, identical int
 	matched          map[*regexp.Regexp]bool
-	// excused remembers lines, because a trace repeats the same difference at each step.
-	excused map[string]bool
+	// candidates remembers lines, because a trace repeats the same difference at each step.
+	candidates map[string][]excuse
+	// tried counts the uses of each false answer.
+	tried map[string]int
 }
 
 var numbers = regexp.MustCompile(`0x[[:xdigit:]]*|\d+`)
@@ -69,14 +81,14 @@ func (r *report) compare(t *testing.T, twins *twins, hardfork, method string, qu
 	for i, question := range questions {
 		node := twins.cluster.Nodes[i%len(twins.cluster.Nodes)]
 		ours, theirs := question.putTo(t, node.RPC, method), question.putTo(t, twins.geth, method)
-		differences := diffAnswers(ours, theirs)
+		title := fmt.Sprintf("%s %s (%s)", hardfork, method, question.topic)
+		answered := exchange{t, twins, title, question.params, ours, theirs}
 		r.asked++
-		if len(differences) == 0 {
+		if reflect.DeepEqual(ours, theirs) {
 			r.identical++
 		}
-		for _, difference := range differences {
-			line := fmt.Sprintf("%s %s (%s) %s", hardfork, method, question.topic, difference)
-			if kind := numbers.ReplaceAllString(line, ""); !r.excuse(line) && !reported[kind] {
+		for _, line := range r.unexcused(answered) {
+			if kind := numbers.ReplaceAllString(line, ""); !reported[kind] {
 				reported[kind] = true
 				t.Errorf("%s\nparams: %.600s", line, compact(question.params))
 				if *verbose {
@@ -84,22 +96,25 @@ func (r *report) compare(t *testing.T, twins *twins, hardfork, method string, qu
 				}
 			}
 		}
+		r.tryFalseAnswers(answered)
 	}
 }
 
-func (r *report) excuse(line string) bool {
-	if r.excused[line] {
-		return true
-	}
-	for _, known := range knownDifferences {
-		for _, pattern := range known.patterns {
-			if pattern.MatchString(line) {
-				r.matched[pattern], r.excused[line] = true, true
-				return true
-			}
+// unexcused returns a line for each difference that has no reason.
+func (r *report) unexcused(answered exchange) (lines []string) {
+	for _, difference := range diffAnswers(answered.ourAnswer, answered.theirAnswer) {
+		line := answered.title + " " + difference.String()
+		if r.candidates[line] == nil {
+			r.candidates[line] = excusesMatching(line)
+		}
+		holds := func(excuse excuse) bool { return excuse.holds(evidence{answered, difference}) }
+		if i := slices.IndexFunc(r.candidates[line], holds); i >= 0 {
+			r.matched[r.candidates[line][i].pattern] = true
+		} else {
+			lines = append(lines, line)
 		}
 	}
-	return false
+	return lines
 }
 
 // checkCoverage reads the manual's method table, which is generated from the program.

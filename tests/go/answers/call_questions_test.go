@@ -113,6 +113,16 @@ func (s *survey) aboutCalls() {
 	s.ask("eth_call", "overrides", object{"to": nobody}, "latest", stateOverrides, blockOverrides)
 	gasLeft := running(vm.GAS, vm.PUSH0, vm.MSTORE, vm.MSIZE, vm.PUSH0, vm.RETURN)
 	s.ask("eth_call", "reservoir", with(gasLeft, object{"gas": "0x2000000"}), "latest")
+	// This loop takes 22 million gas, which is more than a transaction may spend on execution.
+	loop := object{"from": alice, "input": "0x620d00005b600190038060045700"}
+	s.ask("eth_call", "above the cap", loop, "latest")
+	s.ask("eth_createAccessList", "above the cap", loop, "latest")
+	s.ask("debug_traceCall", "call above the cap", loop, "latest", tracers["call"])
+	for _, validation := range []bool{false, true} {
+		calls := list{with(loop, object{"maxFeePerGas": tenGwei, "gas": "0x2000000"})}
+		simulation := object{"blockStateCalls": list{object{"calls": calls}}, "validation": validation}
+		s.ask("eth_simulateV1", "above the cap", simulation, "latest")
+	}
 	s.ask("eth_fillTransaction", "payment", with(payment, object{
 		"maxFeePerGas": tenGwei, "maxPriorityFeePerGas": "0x1",
 	}))

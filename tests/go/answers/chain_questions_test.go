@@ -57,6 +57,7 @@ func (s *survey) aboutBlocks() {
 	for _, block := range s.blocks {
 		by("Number", "mined", number(block))
 		by("Hash", "mined", block.Hash())
+		s.ask("eth_getBlockAccessList", "mined", number(block))
 		s.ask("debug_getModifiedAccountsByNumber", "mined", block.Number())
 		s.ask("debug_getModifiedAccountsByHash", "mined", block.Hash())
 	}

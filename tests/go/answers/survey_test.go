@@ -29,7 +29,12 @@ type twins struct {
 
 func startTwins(t *testing.T, hardfork string) *twins {
 	genesis := geth.Genesis(hardfork)
-	cluster := praline.Start(t, 3, append(workload.Flags, praline.GenesisFlag(t, genesis))...)
+	flags := append(workload.Flags, praline.GenesisFlag(t, genesis))
+	if hardfork != "amsterdam" {
+		// Before Amsterdam, only a fork has geth's gas for calls by default.
+		flags = append(flags, "--call-gas-limit=200000000")
+	}
+	cluster := praline.Start(t, 3, flags...)
 	load := workload.New(t, cluster, genesis.Config, seed)
 	load.RunTo(40)
 	blocks, node := cluster.Nodes[0].Blocks(t), geth.StartFor(t, geth.Options{Genesis: genesis})
@@ -58,6 +63,27 @@ func (twins *twins) survey(t *testing.T) *survey {
 	s.aboutTraces()
 	// These come last, because they fill the pools.
 	s.aboutThePool()
+	return s
+}
+
+// pendingSurvey asks about the pending block, once the first survey has filled the pools.
+func (twins *twins) pendingSurvey(t *testing.T) *survey {
+	s := &survey{twins: twins, t: t, questions: map[string][]question{}}
+	for _, account := range (list{alice, bob, nobody}) {
+		for _, method := range []string{"eth_getBalance", "eth_getTransactionCount", "eth_getCode"} {
+			s.ask(method, "pending", account, "pending")
+		}
+	}
+	s.ask("eth_getStorageAt", "pending", s.uniswap.Pair.Address, "0x8", "pending")
+	s.ask("eth_getBlockByNumber", "pending", "pending", true)
+	s.ask("eth_getBlockTransactionCountByNumber", "pending", "pending")
+	s.ask("eth_getRawTransactionByBlockNumberAndIndex", "pending", "pending", "0x0")
+	for _, method := range []string{
+		"eth_call", "eth_estimateGas", "eth_createAccessList", "debug_traceCall",
+	} {
+		s.ask(method, "pending", s.tokenTransfer(alice), "pending")
+		s.ask(method, "pending", s.tokenTransfer(nobody), "pending")
+	}
 	return s
 }
 
