@@ -75,7 +75,7 @@ step projects-on-one         turns   shared:projects   30 "$projects retry"     
 step clients-on-three        first   shared           170 "$clients pip"                    test_clients three
 step wheel                   second  shared           300 "$clients notices +python retry"  tests/python/run.sh
 step plugin                  second  shared           300 "$peers retry"                    test_files plugin/{test,failures.test}.mjs
-step like                    second  shared           250 "$peers retry"                    test_files like/{test,{options,habits,answers}.test}.mjs
+step like                    second  shared           250 "$peers retry"                    test_files like/{test,{options,habits,answers}.test}.mjs commands/test.mjs
 step npm                     second  shared           200 'build tab npm-install notices +python retry' test_npm
 step stand-ins               second  shared           140 "$peers retry"                    test_stand_ins
 step go                      second  shared:go        150 "$clients ~go"                    tests/go/run.sh
@@ -95,6 +95,9 @@ step clients-on-anvil        named   shared           200 "$clients pip"        
 step geth-blocks             weekly  shared:go        900 "$clients ~go"                    tests/go/run.sh ./blocks -long
 step geth-answers            weekly  shared:go        300 "$clients ~go"                    tests/go/run.sh ./answers
 step geth-forks              weekly  shared:go        600 "$clients pip ~go"                test_geth_forks
+step amsterdam               weekly  shared:go        600 "$projects pip ~go ~java"         test_amsterdam
+step newest-geth             weekly  shared:go        600 "$clients ~go"                    tests/go/newest.sh
+step commands                weekly  shared           600 "$peers"                          test_command_lines
 step offline                 weekly  shared           400 "$clients pip"                    as_one_test node tests/clients/offline.mjs
 step anvils                  weekly  shared           120 "$projects"                       test_anvils
 step hardhats                weekly  shared           600 "$peers retry"                    test_older_hardhats
@@ -217,17 +220,29 @@ test_drop_in() {
         coverage/{accuracy,values}.test.mjs guides/test.mjs
 }
 
-test_stand_ins() { scripts/npm_install.sh tests/npm/ganache && test_files ../npm/ganache/{api,install}.test.mjs; }
+test_stand_ins() { scripts/npm_install.sh tests/npm/ganache && test_files ../npm/ganache/{api,install,members,runners}.test.mjs; }
 
 test_anvils() { scripts/npm_install.sh tests/projects/anvils && test_files anvils/test.mjs; }
 
 test_older_hardhats() { node tests/projects/install.mjs plugin/versions && test_files plugin/versions/test.mjs; }
 
+build_geth() { CGO_ENABLED=0 go build -C tests/go -o "$PRALINE_GETH" ./cmd/gethnode; }
+
 test_geth_forks() {
     local -x PRALINE_GETH="$target/gethnode"
-    CGO_ENABLED=0 go build -C tests/go -o "$PRALINE_GETH" ./cmd/gethnode &&
-        test_folder tests/clients/geth && test_clients archive-geth && test_clients pruned-geth
+    build_geth && test_folder tests/clients/geth && test_clients archive-geth && test_clients pruned-geth
 }
+
+test_amsterdam() {
+    local -x PRALINE_GETH="$target/gethnode"
+    local moment
+    build_geth && tests/java/run.sh || return
+    for moment in before after across; do
+        test_clients $moment-amsterdam && node tests/projects/run.mjs $moment-amsterdam || return
+    done
+}
+
+test_command_lines() { PRALINE_COMMAND_LINES=all test_files commands/test.mjs; }
 
 test_accuracy() {
     local -x PRALINE_COVERAGE_BUILDS=plain,optimizer,viaIR

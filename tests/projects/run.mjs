@@ -116,6 +116,7 @@ async function runProject(name) {
     env: {
       ...environment,
       HARDHAT_DISABLE_TELEMETRY_PROMPT: 'true',
+      PRALINE_TARGET: target,
       PRALINE_URL: nodes.urls[isCluster ? (leader + 1) % nodes.urls.length : 0],
       ...(middle ? { PROJECT_CONTROL: middle.address } : {}),
     },

@@ -7,6 +7,8 @@ import assert from 'node:assert/strict';
 
 export const urls = (process.env.PRALINE_URLS ?? 'http://127.0.0.1:8545').split(',').map((url) => url.trim());
 export const webSocketUrls = urls.map((url) => url.replace(/^http/, 'ws'));
+/** Whether the chain has Amsterdam's gas costs, which Foundry 1.7 does not know. */
+export const isAmsterdam = /^(after|across)-amsterdam$/.test(process.env.PRALINE_TARGET);
 export const against = process.env.PRALINE_AGAINST ?? 'praline';
 
 /** For the `skip` option of a test: what anvil does wrong is asked of Praline alone. */

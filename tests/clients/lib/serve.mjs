@@ -176,6 +176,21 @@ export async function serve(target, { chainId, blockTimeSeconds } = {}) {
       const network = `http://127.0.0.1:${port + count}`;
       programs.push(start(praline, ['--nodes', `${count}`, '--port', `${port}`, '--fork-url', network, ...own, ...chain], { cwd: folder }));
       await programs[1].until(listening, count);
+    } else if (/^(before|after|across)-amsterdam$/.test(target)) {
+      count = 3;
+      port = await freePorts(count + 1);
+      // geth's own chain stays before this time until it is told to pass it.
+      programs.push(startGeth([`-port=${port + count}`, `-amsterdam=${Math.ceil(Date.now() / 1000) + 20}`]));
+      await programs[0].until(/http:/g);
+      const network = `http://127.0.0.1:${port + count}`;
+      const activate = () => rpc(network, 'dev_wait', [24]);
+      if (target === 'after-amsterdam') await activate();
+      programs.push(start(praline, ['--port', `${port}`, '--fork-url', network, ...patience], { cwd: folder }));
+      await programs[1].until(listening, count);
+      if (target === 'across-amsterdam') {
+        await activate();
+        execFileSync(praline, ['fork', 'refresh', '--url', `http://127.0.0.1:${port}`]);
+      }
     } else if (target === 'one' || target === 'three-in-one') {
       count = target === 'one' ? 1 : 3;
       port = await freePorts(count);
@@ -201,7 +216,7 @@ export async function serve(target, { chainId, blockTimeSeconds } = {}) {
       for (let index = 0; index < count; index += 1) restart(index);
       await Promise.all(programs.map((program) => program.until(listening)));
     } else {
-      throw new Error(`unknown target ${target}: anvil, one, three, three-in-one, fork, archive-geth, pruned-geth or branch`);
+      throw new Error(`unknown target ${target}: anvil, one, three, three-in-one, fork, archive-geth, pruned-geth, {before,after,across}-amsterdam or branch`);
     }
     const addresses = Array.from({ length: count }, (_, step) => `http://127.0.0.1:${port + step}`);
     return { urls: addresses, programs, stop, restart };

@@ -76,7 +76,7 @@ class EveryNode(unittest.TestCase):
                 {"gasPrice": 3 * 10**9},
                 {"gasPrice": 3 * 10**9, "type": 1, "accessList": [{"address": TO, "storageKeys": ["0x" + "00" * 32]}]},
                 {**dynamic, "type": 2},
-                {**dynamic, "type": 4, "authorizationList": [authorization], "gas": 100_000},
+                {**dynamic, "type": 4, "authorizationList": [authorization], "gas": 1_000_000},
             ]
             for kind, request in zip([0, 1, 2, 4], requests):
                 nonce = w3.eth.get_transaction_count(SENDER.address)

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import { Counter, Environment, Reverter, Token } from '../lib/contracts.mjs';
-import { accounts, agree, receiptOf, rpc, urls } from '../lib/nodes.mjs';
+import { accounts, agree, isAmsterdam, receiptOf, rpc, urls } from '../lib/nodes.mjs';
 import { foundry } from '../lib/serve.mjs';
 
 const program = foundry('cast');
@@ -109,7 +109,7 @@ for (const [node, url] of urls.entries()) {
       assert.equal(legacy.type, '0x0');
       const list = JSON.stringify([{ address: to, storageKeys: [`0x${'00'.repeat(32)}`] }]);
       const access = await castJson(url, 'send', ...key, to, '--value', 1, '--access-list', list);
-      assert.ok(['0x1', '0x2'].includes(access.type) && access.gasUsed === '0x62d4', JSON.stringify(access));
+      assert.ok(['0x1', '0x2'].includes(access.type) && access.gasUsed === (isAmsterdam ? '0x722c' : '0x62d4'), JSON.stringify(access));
       const counter = await deploy(url, Counter, 'constructor(uint256)', 0);
       const fresh = JSON.parse(await cast(url, 'wallet', 'new', '--json'))[0] ?? {};
       const authorization = await cast(url, 'wallet', 'sign-auth', counter, '--private-key', fresh.private_key);
@@ -131,7 +131,7 @@ for (const [node, url] of urls.entries()) {
       assert.equal(JSON.parse(await cast(url, 'rpc', 'personal_sign', '0x68656c6c6f', sender.address)), signature);
     });
 
-    test('run replays a transaction with the gas of its receipt', async () => {
+    test('run replays a transaction with the gas of its receipt', { skip: isAmsterdam && 'cast has the older gas costs' }, async () => {
       const address = await deploy(url, Counter, 'constructor(uint256)', 3);
       const sent = await castJson(url, 'send', ...key, address, 'setNumber(uint256)', 12);
       const trace = await cast(other(node), 'run', sent.transactionHash);
@@ -162,7 +162,7 @@ describe('cast: blobs', () => {
     writeFileSync(file, 'a blob made by cast');
     const environment = await deploy(urls[0], Environment);
     for (const form of [['--eip4844'], []]) {
-      const blob = await castJson(urls[0], 'send', ...key, '--blob', ...form, '--path', file, '--blob-gas-price', '10gwei', '--gas-limit', 300_000, environment, 'record()');
+      const blob = await castJson(urls[0], 'send', ...key, '--blob', ...form, '--path', file, '--blob-gas-price', '10gwei', '--gas-limit', 2_000_000, environment, 'record()');
       assert.deepEqual([blob.type, blob.status, blob.blobGasUsed], ['0x3', '0x1', '0x20000']);
       const { blobVersionedHashes } = await rpc(urls.at(-1), 'eth_getTransactionByHash', [blob.transactionHash]);
       assert.equal(await cast(urls.at(-1), 'call', environment, 'firstBlob()(bytes32)'), blobVersionedHashes[0]);

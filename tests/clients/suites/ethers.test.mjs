@@ -18,7 +18,7 @@ import {
 } from 'ethers';
 import { blobs } from '../lib/blobs.mjs';
 import { Counter, Environment, Reverter, Token } from '../lib/contracts.mjs';
-import { accounts, agree, event, restoreMining, rpc, sameEverywhere, urls, webSocketUrls, wrongInAnvil } from '../lib/nodes.mjs';
+import { accounts, agree, event, isAmsterdam, restoreMining, rpc, sameEverywhere, urls, webSocketUrls, wrongInAnvil } from '../lib/nodes.mjs';
 
 const options = { cacheTimeout: -1, pollingInterval: 25 };
 const providers = urls.map((url) => new JsonRpcProvider(url, undefined, options));
@@ -138,7 +138,8 @@ describe('ethers: transaction types', () => {
         const receipt = await sent.wait();
         assert.equal(receipt.type, request.type);
         assert.equal(receipt.status, 1);
-        assert.equal(receipt.gasUsed, request.type === 1 ? 21_000n + 2400n + 1900n : 21_000n);
+        const forNewAccount = isAmsterdam && before === 0n ? 183_600n : 0n;
+        assert.equal(receipt.gasUsed - forNewAccount, request.type === 1 ? (isAmsterdam ? 29_228n : 21_000n + 2400n + 1900n) : 21_000n);
         await readEverywhere((provider) => provider.getBalance(to), before + 1n);
         await readEverywhere(async (provider) => (await provider.getTransaction(sent.hash)).type, request.type);
         const block = await providers[node].getBlock(receipt.blockNumber);
@@ -159,7 +160,7 @@ describe('ethers: transaction types', () => {
           to: target,
           data: new Interface(Environment.abi).encodeFunctionData('record'),
           maxFeePerBlobGas: 10_000_000_000n,
-          gasLimit: 300_000,
+          gasLimit: 2_000_000,
           blobWrapperVersion: wrapper,
           blobs: blobs.map(({ data, commitment, proof, cellProofs }) => ({
             data,
@@ -190,7 +191,7 @@ describe('ethers: transaction types', () => {
         to: authority.address,
         data: new Interface(Counter.abi).encodeFunctionData('setNumber', [77]),
         authorizationList: [authorization],
-        gasLimit: 300_000,
+        gasLimit: 2_000_000,
       });
       const receipt = await sent.wait();
       assert.equal(receipt.status, 1);

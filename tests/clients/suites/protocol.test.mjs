@@ -69,7 +69,7 @@ describe('protocol: errors', { skip: wrongInAnvil }, () => {
     ['a garbage transaction', 'eth_sendRawTransaction', ['0x1234'], -32602, /./],
     ['a subscription over HTTP', 'eth_subscribe', ['newHeads'], -32601, /notifications not supported/],
     ['too much gas', 'eth_sendTransaction', [{ from, to: unknown, gas: '0xfffffffff' }], -32003, /exceeds block gas limit/],
-    ['too little gas', 'eth_sendTransaction', [{ from, to: unknown, gas: '0x5207' }], -32003, /intrinsic gas too low/],
+    ['too little gas', 'eth_sendTransaction', [{ from, to: unknown, value: '0x1', gas: '0x5207' }], -32003, /intrinsic gas too low/],
     ['a fee below the base fee', 'eth_sendTransaction', [{ from, to: unknown, maxFeePerGas: '0x1', maxPriorityFeePerGas: '0x1' }], -32003, /max fee per gas less than block base fee/],
     ['a tip above the fee', 'eth_sendTransaction', [{ from, to: unknown, maxFeePerGas: '0x77359400', maxPriorityFeePerGas: '0x77359401' }], -32003, /max priority fee per gas higher than max fee per gas/],
     ['more than the sender has', 'eth_sendTransaction', [{ from, to: unknown, value: '0xffffffffffffffffffffffff', gas: '0x5208' }], -32003, /insufficient funds for gas \* price \+ value/],

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { accounts, pralineOnly, receiptOf, restoreMining, rpc, sameEverywhere, urls } from '../lib/nodes.mjs';
+import { accounts, isAmsterdam, pralineOnly, receiptOf, restoreMining, rpc, sameEverywhere, urls } from '../lib/nodes.mjs';
 import { Token } from '../lib/contracts.mjs';
 import { Program, foundry, freePorts } from '../lib/serve.mjs';
 
@@ -40,7 +40,7 @@ const tracers = {
   fourBytes: { tracer: '4byteTracer' },
 };
 
-describe('traces of an ERC-20', { skip: pralineOnly }, () => {
+describe('traces of an ERC-20', { skip: pralineOnly || (isAmsterdam && 'anvil has the older gas costs') }, () => {
   let anvil;
   let anvilUrl;
   let theirs;

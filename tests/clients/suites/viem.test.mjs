@@ -119,7 +119,7 @@ describe('viem: contracts and transactions', () => {
         functionName: 'setNumber',
         args: [5n],
         authorizationList: [authorization],
-        gas: 200_000n,
+        gas: 1_000_000n,
       });
       assert.equal((await client.waitForTransactionReceipt({ hash })).type, 'eip7702');
       await readEverywhere((other) => other.readContract({ address: authority.address, abi: Counter.abi, functionName: 'number' }), 5n);

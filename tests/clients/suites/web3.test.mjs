@@ -20,7 +20,7 @@ async function readEverywhere(read, expected) {
 }
 
 async function deploy(web3, contract, args = []) {
-  const deployed = await new web3.eth.Contract(contract.abi).deploy({ data: contract.bytecode, arguments: args }).send({ from, gas: '2000000' });
+  const deployed = await new web3.eth.Contract(contract.abi).deploy({ data: contract.bytecode, arguments: args }).send({ from, gas: '12000000' });
   return deployed.options.address;
 }
 
@@ -125,7 +125,7 @@ describe('web3: subscriptions over WebSocket', () => {
       (await web3.eth.subscribe('logs', { address })).on('data', log.resolve);
       (await web3.eth.subscribe('pendingTransactions')).on('data', pending.resolve);
       const counter = new (next(node).eth.Contract)(Counter.abi, address);
-      const receipt = await counter.methods.setNumber(3).send({ from, gas: '100000' });
+      const receipt = await counter.methods.setNumber(3).send({ from, gas: '500000' });
       assert.equal((await block.promise).number, receipt.blockNumber);
       assert.equal((await log.promise).transactionHash, receipt.transactionHash);
       assert.equal(await pending.promise, receipt.transactionHash);

@@ -122,7 +122,7 @@ test(
     try {
       await rpc(urls[0], 'evm_setAutomine', [false]);
       const created = await rpc(urls[0], 'eth_sendTransaction', [
-        { from, data: `${Token.bytecode}${'3e8'.padStart(64, '0')}`, gas: '0x200000' },
+        { from, data: `${Token.bytecode}${'3e8'.padStart(64, '0')}`, gas: '0xc00000' },
       ]);
       const sent = await rpc(urls[0], 'eth_sendTransaction', [{ from, to, value: '0x1' }]);
       await rpc(urls[0], 'evm_mine');

@@ -10,6 +10,7 @@ import { after, test } from 'node:test';
 import { promisify } from 'node:util';
 import { tmpdir } from 'node:os';
 import { fileURLToPath } from 'node:url';
+import { isAmsterdam } from '../../clients/lib/nodes.mjs';
 
 const here = fileURLToPath(new URL('.', import.meta.url));
 const url = process.env.PRALINE_URL;
@@ -114,7 +115,9 @@ test('forge test --fork-url runs on what the node has', async () => {
 
 test('forge script --broadcast, six transactions, with a node lost under way', async () => {
   const height = Number(await cast('block-number'));
-  const script = run('forge', 'script', 'script/Open.s.sol:Open', '--rpc-url', url, '--broadcast', '--slow');
+  // With this flag, forge asks the node for each gas limit, as docs/hardforks.md advises.
+  const flags = isAmsterdam ? ['--skip-simulation'] : [];
+  const script = run('forge', 'script', 'script/Open.s.sol:Open', '--rpc-url', url, '--broadcast', '--slow', ...flags);
   script.catch(() => {});
   if (process.env.PROJECT_CONTROL) {
     while (Number(await cast('block-number')) === height)

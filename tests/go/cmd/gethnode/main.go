@@ -2,7 +2,8 @@
 //
 // It prints its URL, which also serves WebSocket, and runs until its standard input closes.
 // Praline's ten dev accounts have ether, but the node does not sign for them. It mines each
-// transaction at once, and dev_mine(count) adds empty blocks.
+// transaction at once, and dev_mine(count) adds empty blocks. dev_wait(seconds) adds one that
+// many seconds after the last.
 package main
 
 import (
@@ -19,11 +20,12 @@ import (
 )
 
 var (
-	port     = flag.Int("port", 0, "the port, or 0 for a free one")
-	pruned   = flag.Bool("pruned", false, "keep only the states of the last 128 blocks")
-	chainID  = flag.Uint64("chain-id", 31337, "the chain id")
-	hardfork = flag.String("hardfork", geth.DefaultHardfork, "the hardfork")
-	blocks   = flag.Uint("blocks", 1, "the number of empty blocks to begin with")
+	port      = flag.Int("port", 0, "the port, or 0 for a free one")
+	pruned    = flag.Bool("pruned", false, "keep only the states of the last 128 blocks")
+	chainID   = flag.Uint64("chain-id", 31337, "the chain id")
+	hardfork  = flag.String("hardfork", geth.DefaultHardfork, "the hardfork")
+	amsterdam = flag.Uint64("amsterdam", 0, "the Unix time at which Amsterdam begins, if not 0")
+	blocks    = flag.Uint("blocks", 1, "the number of empty blocks to begin with")
 )
 
 func main() {
@@ -44,6 +46,9 @@ func serve() error {
 	}
 	genesis := geth.Genesis(*hardfork)
 	genesis.Config.ChainID.SetUint64(*chainID)
+	if *amsterdam != 0 {
+		genesis.Config.AmsterdamTime = amsterdam
+	}
 	options := geth.Options{Genesis: genesis, Port: *port, Pruned: *pruned, Mining: true}
 	node, err := geth.Start(options)
 	if err != nil {

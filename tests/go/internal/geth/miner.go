@@ -3,6 +3,7 @@ package geth
 import (
 	"errors"
 	"sync"
+	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core"
@@ -32,6 +33,13 @@ func (s *sealer) Mine(count uint) error {
 		}
 	}
 	return awaitIndex(s.chain)
+}
+
+// Wait seals an empty block some seconds after the last one.
+func (s *sealer) Wait(seconds uint) error {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	return s.beacon.AdjustTime(time.Duration(seconds) * time.Second)
 }
 
 // miner seals a block whenever transactions arrive.
