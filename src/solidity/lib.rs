@@ -42,7 +42,7 @@ pub use artifacts::FoundryConfig;
 pub use artifacts::{
     Artifact, ArtifactError, Artifacts, Bundle, Compiled, ContractNames, DEFAULT_LIMIT,
     Directories, FILE_BYTES_MAX, Index, Listed, Project, Publication, Record, SourceFile, Sources,
-    Unreadable, project_around,
+    Unreadable, hardhat_config, project_around,
 };
 pub use cause::Cause;
 pub use coverage::{

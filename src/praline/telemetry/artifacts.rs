@@ -50,7 +50,7 @@ impl FoundArtifacts {
             "is no directory"
         };
         let advice = if self.is_project {
-            "contracts get their names once the project is compiled"
+            "contracts get their names once the project is compiled; if it compiles to another directory, name that with `--artifacts`"
         } else {
             "`--artifacts` takes a project, Foundry's out/, Hardhat's artifacts/ or Truffle's build/contracts/"
         };

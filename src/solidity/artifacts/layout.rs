@@ -1,10 +1,12 @@
 //! Finds a project by its config file, and the directories into which its tools compile.
 //!
-//! The configs of Hardhat and Truffle are programs and cannot be parsed. So Hardhat's directory is recognized by its
-//! `build-info/`, and Truffle's has its default name.
+//! The configs of Hardhat and Truffle are programs, so only a path that they spell out can be read.
+//! Otherwise, Hardhat's directory is recognized by its `build-info/`, and Truffle's has its default
+//! name.
 
 use super::{
     foundry::{CONFIG as FOUNDRY_CONFIG, FoundryConfig},
+    named_dir::named_dir,
     sources::PROJECT_DEPTH,
 };
 use std::{
@@ -13,7 +15,7 @@ use std::{
 };
 
 const HARDHAT_EXTENSIONS: [&str; 6] = ["ts", "js", "cjs", "mjs", "cts", "mts"];
-const TRUFFLE_CONFIG: &str = "truffle-config.js";
+const TRUFFLE_CONFIGS: [&str; 2] = ["truffle-config.js", "truffle.js"];
 /// The tools' default directories.
 const FOUNDRY_DIR: &str = "out";
 const HARDHAT_DIR: &str = "artifacts";
@@ -44,14 +46,27 @@ pub fn project_around(start: &Path) -> Option<&Path> {
 }
 
 pub(super) fn is_project(dir: &Path) -> bool {
-    let mut configs = [FOUNDRY_CONFIG, TRUFFLE_CONFIG].into_iter();
-    configs.any(|config| dir.join(config).is_file()) || has_hardhat(dir)
+    dir.join(FOUNDRY_CONFIG).is_file()
+        || truffle_config(dir)
+            .or_else(|| hardhat_config(dir))
+            .is_some()
 }
 
-fn has_hardhat(dir: &Path) -> bool {
+/// Returns the config of Hardhat in a directory.
+#[doc(hidden)]
+pub fn hardhat_config(dir: &Path) -> Option<PathBuf> {
     let config = |extension| dir.join(format!("hardhat.config.{extension}"));
-    let mut extensions = HARDHAT_EXTENSIONS.into_iter();
-    extensions.any(|extension| config(extension).is_file())
+    HARDHAT_EXTENSIONS
+        .into_iter()
+        .map(config)
+        .find(|path| path.is_file())
+}
+
+fn truffle_config(dir: &Path) -> Option<PathBuf> {
+    TRUFFLE_CONFIGS
+        .iter()
+        .map(|name| dir.join(name))
+        .find(|path| path.is_file())
 }
 
 /// Returns whether the name of a file says that it is one of Foundry's tests or scripts.
@@ -122,12 +137,17 @@ impl Layout {
 
     fn of_tools(project: &Path) -> Vec<Self> {
         let mut all = Vec::from_iter(Self::of_foundry(project));
-        if has_hardhat(project) {
-            let root = of_hardhat(project, all.first());
+        if let Some(config) = hardhat_config(project) {
+            let named = named_dir(&config, "artifacts").filter(|dir| dir.join(BUILDS_DIR).is_dir());
+            let root = named.unwrap_or_else(|| of_hardhat(project, all.first()));
             all.push(Self::plain(project, root));
         }
-        if project.join(TRUFFLE_CONFIG).is_file() {
-            all.push(Self::plain(project, project.join(TRUFFLE_DIR)));
+        if let Some(config) = truffle_config(project) {
+            let default = project.join(TRUFFLE_DIR);
+            let named = named_dir(&config, "contracts_build_directory")
+                .or_else(|| Some(named_dir(&config, "build_directory")?.join("contracts")))
+                .filter(|dir| dir.is_dir() || !default.is_dir());
+            all.push(Self::plain(project, named.unwrap_or(default)));
         }
         all.dedup_by(|a, b| a.root == b.root);
         all

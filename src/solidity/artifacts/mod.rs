@@ -10,6 +10,7 @@ mod directories;
 mod foundry;
 mod index;
 mod layout;
+mod named_dir;
 mod names;
 mod paths;
 mod project;
@@ -24,7 +25,7 @@ pub use {
     directories::Directories,
     foundry::FoundryConfig,
     index::{Index, Unreadable},
-    layout::project_around,
+    layout::{hardhat_config, project_around},
     names::ContractNames,
     project::Project,
     publication::Publication,
