@@ -51,6 +51,11 @@ impl<'a> Exchange<'a> {
         self.read(index, |json| T::read(json).ok())
     }
 
+    /// Returns whether the parameter at a position is a JSON array.
+    pub(super) fn is_list(&self, index: usize) -> bool {
+        self.read(index, |json| Some(json.text.starts_with('['))) == Some(true)
+    }
+
     /// Returns a field of the first parameter.
     pub(super) fn field<T: Argument>(&self, name: &str) -> Option<T> {
         self.read(0, |json| Fields::parse(json).ok()?.get(&[name]).ok()?)

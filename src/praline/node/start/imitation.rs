@@ -66,13 +66,35 @@ fn writes_of_ganache(config: &Config, chain: &Chain) -> Vec<Write> {
         .fork()
         .is_some_and(|fork| fork.point().number == chain.head().header.number)
     {
+        // ganache 7 repeats the forked block's base fee, and ganache 6 has none.
+        let is_version_6 = config.local.habits.is_of_older_release;
+        if let Some(forked) = chain.head().header.base_fee_per_gas
+            && !config.is_written("fork", "own_base_fee")
+        {
+            let base_fee = if is_version_6 { 0 } else { forked };
+            writes.push(Write::Cheat(Cheat::SetNextBlockBaseFee { base_fee }));
+        }
+        // Under Amsterdam, ganache 6's gas limit would not suffice for a deployment.
+        if is_version_6
+            && chain.head().header.slot_number.is_none()
+            && !config.is_written("fork", "own_gas_limit")
+        {
+            writes.push(Write::Cheat(Cheat::SetBlockGasLimit {
+                gas_limit: spec.genesis.gas_limit,
+            }));
+        }
+        // A fork moves to the present, but ganache 6 keeps the time of a block that the user names.
+        let keeps_time = is_version_6 && config.fork.target.block.is_some();
+        let present = Some(crate::node::clock::now_ms() / 1000)
+            .filter(|now| *now > chain.head().header.timestamp && !keeps_time);
+        let chosen = spec
+            .dev
+            .clock_from_genesis
+            .then_some(spec.genesis.timestamp);
         writes.push(Write::Mine {
             count: 1,
             interval_seconds: None,
-            timestamp: spec
-                .dev
-                .clock_from_genesis
-                .then_some(spec.genesis.timestamp),
+            timestamp: chosen.or(present),
         });
     }
     writes

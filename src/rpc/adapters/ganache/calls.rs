@@ -19,6 +19,7 @@ pub(super) const TRANSLATIONS: ByMethod<Translation> = translations![
     "eth_getTransactionReceipt" | "eth_getTransactionByHash" | "eth_getBlockByHash" => with_short::<HASH_DIGITS>;
     "eth_getStorageAt" => storage_at;
     "eth_getLogs" => logs;
+    "web3_sha3" => sha3;
     "eth_accounts" | "personal_listAccounts" => accounts;
     "eth_feeHistory" => fee_history;
     "eth_mining" => is_mining;
@@ -64,6 +65,18 @@ async fn with_short<const DIGITS: usize>(mut exchange: Exchange<'_>) -> RpcResul
     exchange.pass().await
 }
 
+/// Accepts an odd number of digits.
+async fn sha3(mut exchange: Exchange<'_>) -> RpcResult {
+    let text = exchange.param::<String>(0);
+    let width = text
+        .as_ref()
+        .map_or(0, |text| text.len().saturating_sub(2).next_multiple_of(2));
+    if let Some(value) = padded(text, width) {
+        exchange.set_param(0, &value);
+    }
+    exchange.pass().await
+}
+
 /// Accepts short addresses in a transaction. A passphrase that is not text counts as the empty one.
 fn loosen_transaction(exchange: &mut Exchange<'_>) {
     pad_field(exchange, "from", ADDRESS_DIGITS);
@@ -75,6 +88,9 @@ fn loosen_transaction(exchange: &mut Exchange<'_>) {
 
 /// Sends a transaction without a price with dynamic fees, even if it names an older type.
 pub(in crate::adapters) async fn send(mut exchange: Exchange<'_>) -> RpcResult {
+    if !exchange.has_field(&["from"]) {
+        return Err(RpcError::server("from not found; is required"));
+    }
     loosen_transaction(&mut exchange);
     if exchange
         .field::<u64>("type")
@@ -129,6 +145,10 @@ pub(in crate::adapters) async fn storage_at(mut exchange: Exchange<'_>) -> RpcRe
 
 /// Finds no logs in an unknown block. A fork may lack the block for other reasons, so it keeps the error.
 async fn logs(mut exchange: Exchange<'_>) -> RpcResult {
+    // ganache finds no criteria in a list.
+    if exchange.is_list(0) {
+        exchange.set_param(0, &Json::raw("{}"));
+    }
     pad_field(&mut exchange, "blockHash", HASH_DIGITS);
     if let Some(hash) = exchange.field::<B256>("blockHash")
         && exchange.call.backend.local().fork().is_none()

@@ -18,6 +18,7 @@ pub(super) const TRANSLATIONS: ByMethod<Translation> = translations![
     "eth_getStorageAt" => storage_at;
     "eth_getFilterChanges" | "eth_getFilterLogs" => poll_filter;
     "eth_sign" => sign;
+    "eth_accounts" | "personal_listAccounts" => accounts;
     "eth_coinbase" => coinbase;
 ];
 
@@ -25,8 +26,21 @@ fn bytes_of(result: &Json) -> Bytes {
     serde_json::from_slice(result.as_bytes()).unwrap_or_default()
 }
 
+/// Leaves out the addresses of `--unlock`, which ganache 7 lists.
+async fn accounts(exchange: Exchange<'_>) -> RpcResult {
+    exchange.pass().await
+}
+
 /// Ignores the fields that came with later hardforks.
 async fn send(mut exchange: Exchange<'_>) -> RpcResult {
+    // A fork may have dynamic fees, but ganache 6 always pays its configured price.
+    let chain = exchange.call.backend.local();
+    if let Some(price) = chain.spec().dev.default_gas_price
+        && chain.head().header.base_fee_per_gas == Some(0)
+        && !exchange.has_field(&["gasPrice"])
+    {
+        exchange.set_field("gasPrice", &Json::quantity(price));
+    }
     for name in [
         "chainId",
         "type",
