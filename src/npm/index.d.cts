@@ -47,7 +47,7 @@ export interface ChainOptions {
   hardfork?: string;
   allowUnlimitedContractSize?: boolean;
   allowUnlimitedInitCodeSize?: boolean;
-  /** No effect. */
+  /** With `false`, the provider runs one request at a time. */
   asyncRequestProcessing?: boolean;
   vmErrorsOnRPCResponse?: boolean;
   /** Praline's own option: the program whose error codes and messages are used. Default: `"ganache"`; for clusters `"geth"`. */
@@ -424,7 +424,9 @@ export interface RefreshReport {
   readonly conflicts: ForkConflict[];
 }
 
-export interface Provider extends EventEmitter {
+export interface Provider extends EventEmitter, AnyEvents {
+  /** Resolves when the node has started. Requests wait for that by themselves. */
+  initialize(): Promise<void>;
   request<Result = any>(args: RequestArguments): Promise<Result>;
   request(args: { readonly method: string; readonly params?: unknown }): Promise<any>;
   send<Result = any>(method: string, params?: readonly unknown[]): Promise<Result>;
@@ -527,7 +529,8 @@ export const ServerStatus: {
   readonly closingOrClosed: 24;
 };
 
-export interface Server extends EventEmitter {
+export interface Server extends EventEmitter, AnyEvents {
+  clearListeners(event?: 'open' | 'close'): void;
   readonly provider: Provider;
   readonly status: number;
   listen(port: number | string, host?: string): Promise<void>;
@@ -695,3 +698,13 @@ declare const praline: {
   readonly default: typeof praline;
 };
 export default praline;
+
+/** The further ways in which ganache's providers and servers deliver events. */
+export interface AnyEvents {
+  /** Returns a function that removes the listener. The events of the VM need a listener of their own. */
+  onAny(listener: (event: string, value: any) => void): () => void;
+  offAny(listener: (event: string, value: any) => void): void;
+  anyEvent(): AsyncIterableIterator<[string, any]>;
+  events(names: string | readonly string[]): AsyncIterableIterator<any>;
+  emitSerial(event: string, value?: unknown): Promise<void>;
+}

@@ -18,14 +18,15 @@ use tokio::{
     task::coop::consume_budget,
 };
 
-/// Tells the task that prints the chain which members run. The task ends when this is dropped.
-#[derive(Debug)]
+/// Tells the task that prints the chain which members run. The task ends with the last handle.
+#[derive(Clone, Debug)]
 #[doc(hidden)]
 pub struct Following(mpsc::UnboundedSender<Request>);
 
 enum Request {
     Add(Source),
     Remove(String),
+    CatchUp(oneshot::Sender<()>),
     Finish(oneshot::Sender<()>),
 }
 
@@ -50,6 +51,13 @@ impl Following {
     /// Removes a member that is about to stop.
     pub fn remove(&self, name: &str) {
         self.send(Request::Remove(name.to_owned()));
+    }
+
+    /// Prints everything that any member has applied so far.
+    pub async fn catch_up(&self) {
+        let (done, finished) = oneshot::channel();
+        self.send(Request::CatchUp(done));
+        let _ = finished.await;
     }
 
     /// Prints everything that any member has applied, and ends the task.
@@ -109,6 +117,7 @@ impl Sources {
                 request = requests.recv() => match request {
                     Some(Request::Add(source)) => self.members.push(source),
                     Some(Request::Remove(name)) => self.remove(&name),
+                    Some(Request::CatchUp(done)) => self.print_rest(&done).await,
                     Some(Request::Finish(done)) => return self.print_rest(&done).await,
                     None => return,
                 },

@@ -65,6 +65,8 @@ enum Job {
     Request(Text),
     /// A failure on a terminal, and the part of its text by which a repetition is known.
     Failure(Text, String),
+    /// A line for the program that reads standard output, which the file does not get.
+    Mark(Text),
     Flush(Sender<()>),
 }
 
@@ -176,6 +178,13 @@ impl Printer {
     /// Prints text with a line break in every format.
     pub fn print(&self, target: Target, text: impl Into<String>) {
         self.send(text.into(), |text| Job::Line(target, text));
+        self.hurry();
+    }
+
+    /// Prints a line at once, and only to standard output.
+    #[doc(hidden)]
+    pub fn mark(&self, line: String) {
+        self.send(line, Job::Mark);
         self.hurry();
     }
 
@@ -334,7 +343,7 @@ fn write_all(
                 Job::Failure(..) if is_repeated => {
                     folding.request("✗ the same failure", &mut batch);
                 }
-                Job::Line(Target::Stdout, line) | Job::Failure(line, _) => {
+                Job::Line(Target::Stdout, line) | Job::Failure(line, _) | Job::Mark(line) => {
                     batch.extend_from_slice(line.text.as_bytes());
                     batch.push(b'\n');
                 }

@@ -36,6 +36,7 @@ class Branch extends Provider {
           if (error.code !== DISCONNECTED) throw error;
         });
       },
+      logged: () => parent._logged(),
       options: () => parent.getOptions(),
       initialAccounts: () => parent.getInitialAccounts(),
     });

@@ -150,8 +150,15 @@ class Chain {
       options: () => this.options(),
       initialAccounts: () => this.accounts(),
       isLikeGanache: isLikeGanache(this.read.flags),
+      isSequential: this.read.local.asyncRequestProcessing === false,
+      logged: () => this.logged(),
       ...this.habits,
     });
+  }
+
+  /** Resolves when the logger has the lines of all answered requests. Jest fails on a late line. */
+  async logged() {
+    if (!this.read.local.quiet) await this.process?.readOutput();
   }
 
   accounts() {

@@ -1,19 +1,23 @@
 // Delays each notification until the writes that may have caused it are answered, as ganache does. Programs rely on that when
-// they await a transaction first and its event afterwards. Reads in turn wait for the earlier
-// notifications, so that a program which has seen a receipt has also seen its events.
+// they await a transaction first and its event afterwards. A read waits for the notifications that
+// are due, but not for a running write. A receipt makes all earlier notifications due, so a program
+// that has seen a receipt has also seen its events.
 
 'use strict';
 
 const { setImmediate: nextTurn } = require('node:timers/promises');
 
 /** The methods that can mine. Those that wait for a receipt are left out, because they could delay events for long. */
-const WRITES = /^((eth|personal)_send\w*Transaction$|wallet_send|evm_|miner_|anvil_|hardhat_)/;
+const WRITES =
+  /^((eth|personal)_send\w*Transaction$|personal_(un)?lock|eth_resend|debug_setHead|wallet_send|(evm|miner|anvil|hardhat|tenderly)_(?!get|nodeInfo|metadata))/;
 
 class EventOrder {
   /** @type {Set<Promise<unknown>>} */
   #writes = new Set();
+  /** @type {{emit: () => void, causes: Promise<unknown>[]}[]} */
+  #held = [];
   /** @type {Promise<unknown>} */
-  #lastEvent = Promise.resolve();
+  #lastDue = Promise.resolve();
 
   /**
    * Returns the response as the caller gets it.
@@ -22,8 +26,11 @@ class EventOrder {
    * @param {Promise<Result>} response
    */
   inOrder(method, response) {
-    if (!WRITES.test(method)) return response.finally(() => this.#lastEvent);
-    const forget = () => this.#writes.delete(response);
+    if (!WRITES.test(method)) return response.finally(() => this.#release(/Receipts?$/.test(method)));
+    const forget = () => {
+      this.#writes.delete(response);
+      this.#release();
+    };
     this.#writes.add(response);
     response.then(forget, forget);
     return response;
@@ -31,9 +38,19 @@ class EventOrder {
 
   /** @param {() => void} emit */
   schedule(emit) {
-    // The turn of the event loop lets the caller's code after its `await` add a listener.
-    this.#lastEvent = Promise.allSettled([this.#lastEvent, ...this.#writes]).then(() => nextTurn());
-    this.#lastEvent.then(emit);
+    this.#held.push({ emit, causes: [...this.#writes] });
+    this.#release();
+  }
+
+  /** Emits the notifications whose writes are answered, or all of them. */
+  #release(isAll = false) {
+    const blocked = isAll ? -1 : this.#held.findIndex(({ causes }) => causes.some((write) => this.#writes.has(write)));
+    for (const { emit } of this.#held.splice(0, blocked < 0 ? Infinity : blocked)) {
+      // The turn of the event loop lets the caller's code after its `await` add a listener.
+      this.#lastDue = this.#lastDue.then(() => nextTurn());
+      this.#lastDue.then(emit);
+    }
+    return this.#lastDue;
   }
 }
 

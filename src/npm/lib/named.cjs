@@ -14,6 +14,7 @@ class NamedChain extends Provider {
     super({
       start: async () => url.replace(/^https?:\/\//, ''),
       stop: async () => {},
+      logged: () => parent._logged(),
       options: () => parent.getOptions(),
       initialAccounts: () => parent.getInitialAccounts(),
     });

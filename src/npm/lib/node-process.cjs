@@ -10,6 +10,7 @@ const { mkdtempSync, readFileSync, rmSync } = require('node:fs');
 const { tmpdir } = require('node:os');
 const { join } = require('node:path');
 const { binary } = require('./binary.cjs');
+const { OutputMarks } = require('./output-marks.cjs');
 const { splitSecrets } = require('./secrets.cjs');
 
 /** The time after which a process that does not stop is killed. */
@@ -75,6 +76,7 @@ class NodeProcess {
     });
     running.add(this.child);
     this.child.stdin.on('error', () => {});
+    this.marks = new OutputMarks(this.child);
     let errors = '';
     this.child.stderr.setEncoding('utf8').on('data', (text) => {
       if (errors.length < 65_536) errors += text;
@@ -98,7 +100,7 @@ class NodeProcess {
         const lines = (rest + text).split('\n');
         rest = lines.pop();
         for (const line of lines) {
-          if (line.startsWith('RPC Listening on ')) continue;
+          if (this.marks.takes(line) || line.startsWith('RPC Listening on ')) continue;
           if (address !== undefined) onLine(line);
           else if ((address = /^Listening on (\S+)/.exec(line)?.[1]) !== undefined) resolve(address + path);
         }
@@ -115,6 +117,11 @@ class NodeProcess {
 
   get hasEnded() {
     return this.child.exitCode !== null || this.child.signalCode !== null || this.child.pid === undefined;
+  }
+
+  /** Resolves when `onLine` has been called for everything that the node has done so far. */
+  async readOutput() {
+    if (!this.hasEnded && !this.isStopping) await this.marks.next();
   }
 
   /** Sets whether the process keeps this program running. */

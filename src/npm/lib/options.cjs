@@ -153,8 +153,9 @@ const OWN_OPTIONS = [
   { name: 'cluster.electionTimeoutMaxMs', type: 'integer', keys: ['cluster.election_timeout_max_ms'] },
 ];
 
-/** The options that have an effect only on the command line. */
+/** The options that have an effect only on the command line, or only here. */
 const IGNORED_HERE = {
+  'chain.asyncRequestProcessing': { ignored: undefined },
   'server.port': { ignored: '`listen` takes the port' },
   'server.host': { ignored: '`listen` takes the host' },
   'server.ws': { ignored: 'the provider needs WebSocket to reach the node', unless: 'true' },

@@ -6,6 +6,7 @@
 
 'use strict';
 
+const { setTimeout: delay } = require('node:timers/promises');
 const WebSocket = require('ws');
 const { Emitter } = require('./emitter.cjs');
 const { EventOrder, WRITES } = require('./event-order.cjs');
@@ -15,6 +16,8 @@ const { VmEvents } = require('./vm/events.cjs');
 
 /** EIP-1193: disconnected from all chains. */
 const DISCONNECTED = 4900;
+/** A write's events can follow its response, so Node keeps running for this time. */
+const LATE_EVENTS_MS = 200;
 
 class ProviderRpcError extends Error {
   constructor({ code, message, data }) {
@@ -98,10 +101,12 @@ class Provider extends Emitter {
    * @param options the result of `getOptions`
    * @param initialAccounts the result of `getInitialAccounts`
    * @param delaysEvents whether an event follows the response to its write, as in ganache
-   * @param isLikeGanache whether errors have ganache's names, and writes take effect in the order of the calls
+   * @param isLikeGanache whether errors have ganache's names
+   * @param isSequential whether reads, too, wait for all earlier requests
+   * @param logged returns a promise that resolves when the logger has the node's lines so far
    * @param hasBufferStack whether the stack of a step has buffers, as in ganache's older versions
    */
-  constructor({ start, stop, options, initialAccounts, delaysEvents = true, isLikeGanache = false, hasBufferStack = false }) {
+  constructor({ start, stop, options, initialAccounts, delaysEvents = true, isLikeGanache = false, hasBufferStack = false, isSequential = false, logged = async () => {} }) {
     super();
     Object.assign(this, { _start: start, _stop: stop, _options: options, _initialAccounts: initialAccounts });
     this._connection = undefined;
@@ -110,16 +115,22 @@ class Provider extends Emitter {
     this._isLikeGanache = isLikeGanache;
     this._vmEvents = new VmEvents(this, (method, ...params) => this._perform(method, params), hasBufferStack);
     this._missedHeads = new MissedHeads((method, ...params) => this._perform(method, params), (message) => this._receive(message));
-    this._lastWrite = Promise.resolve();
+    this._isSequential = isSequential;
+    this._logged = logged;
+    this._lastWrite = undefined;
+    // Programs pass this method on without its object.
+    this.disconnect = this.disconnect.bind(this);
     // Programs wait for `connect` before their first request, which reports a failed start.
     this.on('newListener', (name) => name === 'connect' && !this._isClosed && this._connect().catch(() => {}));
   }
 
   /** Without a listener, returns a promise that keeps Node running, and fails if the node does not start. */
   once(name, listener) {
-    if (listener) return super.once(name, listener);
-    const event = super.once(name);
-    return (async () => (await this._connect()).holdFor(event))();
+    return listener ? super.once(name, listener) : this._awaiting(super.once(name));
+  }
+
+  async _awaiting(event) {
+    return (await this._connect()).holdFor(event);
   }
 
   _connect() {
@@ -159,6 +170,7 @@ class Provider extends Emitter {
     });
     const { result } = await connection.exchange('eth_chainId', []);
     connection.rest();
+    await this._logged();
     this.emit('connect', { chainId: result });
     return connection;
   }
@@ -181,8 +193,8 @@ class Provider extends Emitter {
   }
 
   _notify(message) {
-    this.emit('data', message);
     if (message.method === 'eth_subscription') this.emit('message', { type: 'eth_subscription', data: message.params });
+    this.emit('data', message);
   }
 
   async request(args) {
@@ -196,16 +208,31 @@ class Provider extends Emitter {
       if (this._isLikeGanache) this._missedHeads.follow(method, params, result).catch(() => {});
       return this._order?.inOrder(method, result) ?? result;
     };
-    if (!this._isLikeGanache || !WRITES.test(method)) return run();
+    const isOrdered = this._isSequential || WRITES.test(method);
+    const awaitsReceipt = /^eth_send\w*Sync$/.test(method);
+    if (!isOrdered && !awaitsReceipt) return run();
     // The node runs the requests of a connection concurrently, so a write could overtake an earlier one.
-    const result = this._lastWrite.then(run);
-    this._lastWrite = result.catch(() => {});
+    const result = this._lastWrite?.then(run) ?? run();
+    // A later write may be the one that mines the receipt.
+    if (awaitsReceipt) return result;
+    const done = () => {
+      if (this._lastWrite === settled) this._lastWrite = undefined;
+    };
+    const settled = (this._lastWrite = result.then(done, done));
     return result;
+  }
+
+  /** Resolves when the node has started. Requests wait for that by themselves. */
+  async initialize() {
+    await this._connect();
   }
 
   async _perform(method, params) {
     const connection = await this._connect();
     const response = await connection.exchange(method, params);
+    connection.hasSubscribed ||= method === 'eth_subscribe';
+    if (connection.hasSubscribed && WRITES.test(method)) connection.holdFor(delay(LATE_EVENTS_MS, undefined, { ref: false }));
+    await this._logged();
     if (response.error) throw this._error(response.error, method);
     return response.result;
   }

@@ -8,6 +8,7 @@
 const { once } = require('node:events');
 const http = require('node:http');
 const net = require('node:net');
+const { Transform } = require('node:stream');
 
 const LOOPBACK = new net.BlockList();
 LOOPBACK.addSubnet('127.0.0.0', 8);
@@ -20,16 +21,13 @@ LOOPBACK.addAddress('::1', 'ipv6');
  *
  * @param {import('node:stream').Duplex} client
  * @param {import('node:stream').Duplex} node
+ * @param {() => Promise<void>} [logged] is awaited before the client gets the node's next bytes
  */
-function join(client, node) {
-  for (const [from, to] of [
-    [client, node],
-    [node, client],
-  ]) {
-    from.pipe(to);
-    from.on('error', () => to.destroy());
-    from.on('close', () => to.end());
-  }
+function join(client, node, logged = async () => {}) {
+  const answers = new Transform({ transform: (bytes, _, pass) => void logged().then(() => pass(null, bytes)) });
+  client.pipe(node).pipe(answers).pipe(client);
+  client.on('error', () => node.destroy()).on('close', () => node.end());
+  node.on('error', () => client.destroy()).on('close', () => answers.end());
 }
 
 /**
@@ -76,8 +74,9 @@ function proxy(to) {
  * @param {Promise<string>} started the node's address, `127.0.0.1:8545`
  * @param {number} port
  * @param {string} host
+ * @param {() => Promise<void>} [logged] resolves when the logger has the node's lines so far
  */
-async function relay(started, port, host) {
+async function relay(started, port, host, logged) {
   const target = started.then(
     (address) => {
       const to = { host: address.split(':')[0], port: Number(address.split(':')[1]) };
@@ -93,7 +92,7 @@ async function relay(started, port, host) {
     const node = await target;
     if (!node || client.destroyed) return void client.destroy();
     const { remoteAddress = '', remoteFamily } = client;
-    if (LOOPBACK.check(remoteAddress, remoteFamily === 'IPv6' ? 'ipv6' : 'ipv4')) join(client, net.connect({ ...node.to, noDelay: true }));
+    if (LOOPBACK.check(remoteAddress, remoteFamily === 'IPv6' ? 'ipv6' : 'ipv4')) join(client, net.connect({ ...node.to, noDelay: true }), logged);
     else node.forOthers.emit('connection', client);
   });
   await once(server.listen(port, host), 'listening');
@@ -101,7 +100,7 @@ async function relay(started, port, host) {
     for (const client of clients) client.destroy();
     return new Promise((resolve) => server.close(resolve));
   };
-  return { address: server.address(), stop };
+  return { address: server.address(), stop, server, clients };
 }
 
 module.exports = { relay };

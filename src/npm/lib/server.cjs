@@ -61,10 +61,11 @@ class Server extends Emitter {
     if (this.status === ServerStatus.closing) throw new Error('Cannot start server while it is closing.');
     if (this.status === ServerStatus.closed) throw new Error('praline: this server is closed; make another one');
     this.status = ServerStatus.opening;
-    this.#chain.keepsRunning = true;
+    // A forwarded port keeps this program running by itself.
+    this.#chain.keepsRunning = !this.#bindsAtOnce;
     try {
       if (this.#chain.ready || this.#bindsAtOnce) {
-        this.#relay = relay(this.#chain.start(), number, host);
+        this.#relay = relay(this.#chain.start(), number, host, () => this.#chain.logged());
         this.#address = (await this.#relay).address;
         await this.#chain.start();
       } else {
@@ -87,6 +88,11 @@ class Server extends Emitter {
   address() {
     if (this.status === ServerStatus.open) return this.#address;
     return isLikeGanache(this.#chain.read.flags) ? null : undefined;
+  }
+
+  /** Returns the listener and its connections, if this server forwards them. */
+  async _forwarder() {
+    return this.#relay?.catch(() => undefined);
   }
 
   /** Makes a branch: a copy of the chain with a provider of its own. */

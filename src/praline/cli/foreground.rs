@@ -225,6 +225,7 @@ async fn serve(
     let hold = |path| Instance::hold(path, urls).map_err(NodeError::io("write", path));
     let _held = instance.map(hold).transpose()?;
     signals.end_start();
+    signals.echo_marks(nodes.following.clone(), printer.clone());
     let result = loop {
         let event = tokio::select! {
             () = signals.next() => break Ok(()),

@@ -216,7 +216,7 @@ pub(crate) struct Nodes {
     early_limits: FuturesUnordered<tokio::time::Sleep>,
     /// The task that dumps the chain of the first member.
     dumping: Option<JoinHandle<()>>,
-    following: Following,
+    pub(crate) following: Following,
     /// The task that prints the chain, until it starts. Clients can write before the banner.
     printing: Option<BoxFuture<'static, ()>>,
     requests: (Requests, mpsc::Receiver<Request>),

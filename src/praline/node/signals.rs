@@ -7,8 +7,17 @@ mod system;
 
 use self::system::System;
 use super::NodeError;
-use std::{future::Future, io, io::Read as _, time::Duration};
-use tokio::{sync::oneshot, time::Instant};
+use crate::telemetry::{Following, Printer};
+use std::{
+    future::Future,
+    io,
+    io::{BufRead as _, Read as _},
+    time::Duration,
+};
+use tokio::{
+    sync::{oneshot, watch},
+    time::Instant,
+};
 
 /// The time limit for finishing the calls in flight. Docker kills a program after ten seconds.
 pub const ANSWER_LIMIT: Duration = Duration::from_secs(6);
@@ -20,6 +29,9 @@ const REPEAT_TIME: Duration = Duration::from_secs(1);
 /// An input that ends within this time was never open. Some parents provide none, and still expect the start to complete.
 const NO_INPUT_TIME: Duration = Duration::from_millis(250);
 
+/// The start of a line that asks for a mark in the output. A number follows.
+const MARK: &str = "praline-mark ";
+
 /// Receives the signals of this process.
 #[derive(Debug)]
 pub struct Signals {
@@ -28,6 +40,8 @@ pub struct Signals {
     input: Option<oneshot::Receiver<Instant>>,
     /// Whether the input's end has to wait for the end of the start.
     is_input_held: bool,
+    /// The number of the last mark that standard input has asked for.
+    marks: watch::Receiver<u64>,
     caught: Instant,
     has_started: bool,
     /// The time of the last signal that was no repetition.
@@ -37,10 +51,12 @@ pub struct Signals {
 impl Signals {
     /// Catches signals, and with `exit_with_stdin` the end of standard input. The call needs a tokio runtime.
     pub fn catch(exit_with_stdin: bool) -> Result<Self, NodeError> {
+        let (asked, marks) = watch::channel(0);
         Ok(Self {
+            marks,
             system: System::catch().map_err(NodeError::Signals)?,
             input: exit_with_stdin
-                .then(end_of_input)
+                .then(|| end_of_input(asked))
                 .transpose()
                 .map_err(NodeError::Signals)?,
             is_input_held: false,
@@ -48,6 +64,19 @@ impl Signals {
             has_started: false,
             last: None,
         })
+    }
+
+    /// Repeats each mark from standard input once all that happened before it has been printed. The
+    /// npm package thus delivers a request's lines before its response.
+    pub(crate) fn echo_marks(&self, following: Following, printer: Printer) {
+        let mut marks = self.marks.clone();
+        tokio::spawn(async move {
+            while marks.changed().await.is_ok() {
+                let number = *marks.borrow_and_update();
+                following.catch_up().await;
+                printer.mark(format!("{MARK}{number}"));
+            }
+        });
     }
 
     /// Lets a standard input that was never open count from now on.
@@ -99,19 +128,19 @@ fn is_new(last: &mut Option<Instant>) -> bool {
 }
 
 /// Reads standard input to its end on a thread of its own, which may never return and does not delay the exit.
-fn end_of_input() -> io::Result<oneshot::Receiver<Instant>> {
+fn end_of_input(marks: watch::Sender<u64>) -> io::Result<oneshot::Receiver<Instant>> {
     let (sender, end) = oneshot::channel();
     std::thread::Builder::new()
         .name("praline-stdin".to_owned())
         .spawn(move || {
             let mut input = io::stdin().lock();
-            let mut unread = [0; 512];
-            loop {
-                match input.read(&mut unread) {
-                    Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-                    Ok(0) | Err(_) => break,
-                    Ok(_) => {}
+            let mut line = Vec::new();
+            while let Ok(1..) = input.by_ref().take(512).read_until(b'\n', &mut line) {
+                let text = String::from_utf8_lossy(&line);
+                if let Some(Ok(number)) = text.trim_end().strip_prefix(MARK).map(str::parse) {
+                    marks.send_replace(number);
                 }
+                line.clear();
             }
             // The node may have stopped by itself.
             let _ = sender.send(Instant::now());

@@ -2,30 +2,11 @@
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { cpSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import net from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { test } from 'node:test';
 import WebSocket from 'ws';
-import { freePorts, praline, root } from '../../clients/lib/serve.mjs';
-
-const scratch = mkdtempSync(join(tmpdir(), 'praline-stand-in-'));
-process.on('exit', () => rmSync(scratch, { recursive: true, force: true }));
-const COPIES = {
-  'praline-node': 'src/npm',
-  ganache: 'src/npm/stand-ins/ganache',
-  'ganache-core': 'src/npm/stand-ins/ganache-6',
-  'waffle-3': 'tests/npm/ganache/node_modules/waffle-3',
-  'waffle-4': 'tests/npm/ganache/node_modules/waffle-4',
-};
-for (const [name, source] of Object.entries(COPIES)) {
-  cpSync(join(root, source), join(scratch, 'ours/node_modules', name), { recursive: true });
-}
-symlinkSync(join(root, 'tests/npm/ganache/node_modules'), join(scratch, 'node_modules'));
-process.env.PRALINE_BINARY = praline;
-const [real, ours] = [createRequire(import.meta.url), createRequire(join(scratch, 'ours/'))];
+import { freePorts } from '../../clients/lib/serve.mjs';
+import { ours, real } from './packages.mjs';
 
 function compare(name, title, observe) {
   test(`${name}: ${title}`, { timeout: 120_000 }, async (t) => {
@@ -287,7 +268,8 @@ for (const name of ['waffle-3', 'waffle-4']) {
 }
 
 compare('ganache', 'a subscription after a missing receipt gets one head', async (ganache, t) => {
-  const { provider, rpc } = chainOf(ganache, t, { instamine: 'strict' });
+  // While a provider waits for a request's lines, the node would nearly always finish mining.
+  const { provider, rpc } = chainOf(ganache, t, { instamine: 'strict', quiet: true });
   const heads = [];
   provider.on('message', ({ data }) => heads.push(data.result.number));
   for (let subscriptions = 0; subscriptions < 20;) {
@@ -298,4 +280,79 @@ compare('ganache', 'a subscription after a missing receipt gets one head', async
     subscriptions++;
   }
   return [heads.length, new Set(heads).size];
+});
+
+for (const name of ['ganache', 'ganache-core']) {
+  compare(name, 'logs a request before its response', async (ganache, t) => {
+    const lines = [];
+    const server = ganache.server({ mnemonic, logger: { log: (line) => lines.push(line) } });
+    t.after(() => server.close());
+    const port = await freePorts(1);
+    await calledBack((done) => server.listen(port, '127.0.0.1', done));
+    const payload = {
+      id: 1,
+      jsonrpc: '2.0',
+      method: 'eth_sendTransaction',
+      params: [{ from, to }],
+    };
+    const request = { method: 'POST', body: JSON.stringify(payload) };
+    const counts = [];
+    for (let round = 0; round < 10; round++) {
+      if (round % 2) await (await fetch(`http://127.0.0.1:${port}`, request)).json();
+      else await calledBack((done) => server.provider.send(payload, done));
+      counts.push(lines.join('\n').match(/Transaction: 0x/g).length);
+    }
+    return counts;
+  });
+
+  compare(name, 'needs a sender', async (ganache, t) => {
+    const [error] = await chainOf(ganache, t).send('eth_sendTransaction', { to });
+    return error.message;
+  });
+}
+
+compare('ganache', 'takes odd digits, and a list as a filter', async (ganache, t) => {
+  const { rpc } = chainOf(ganache, t);
+  return [await rpc('web3_sha3', '0x123'), await rpc('eth_getLogs', [])];
+});
+
+compare('ganache', 'runs one request at a time on demand', async (ganache, t) => {
+  const { rpc } = chainOf(ganache, t, { chain: { asyncRequestProcessing: false } });
+  return Promise.all([rpc('evm_mine', { blocks: 20 }), rpc('eth_blockNumber')]);
+});
+
+compare(
+  'ganache',
+  'delivers events to iterators and to listeners of any event',
+  async (ganache, t) => {
+    const { provider, rpc } = chainOf(ganache, t);
+    await rpc('eth_subscribe', 'newHeads');
+    const [names, messages] = [[], provider.events('message')];
+    const off = provider.onAny((name) => names.push(name));
+    const all = provider.anyEvent();
+    await rpc('evm_mine');
+    const [{ value }, first] = [await messages.next(), await all.next()];
+    await rpc('eth_chainId');
+    off();
+    await messages.return();
+    return [value.data.result.number, first.value[0], names, (await messages.next()).done];
+  },
+);
+
+test("Praline's own provider keeps the order of writes, and answers reads beside them", async (t) => {
+  const { rpc } = chainOf(ours('praline-node'), t, { quiet: true });
+  for (let round = 0; round < 5; round++) {
+    const sends = [
+      { from, data: LOG },
+      { from, to, gas: '0x5208' },
+    ];
+    const [first] = await Promise.all(sends.map((fields) => rpc('eth_sendTransaction', fields)));
+    assert.equal(Number((await rpc('eth_getTransactionByHash', first)).nonce), 2 * round);
+  }
+  await rpc('eth_subscribe', 'newHeads');
+  const mining = rpc('evm_mine', { blocks: 2500 });
+  const heights = new Set();
+  while (!heights.has(2510)) heights.add(Number(await rpc('eth_blockNumber')));
+  await mining;
+  assert.ok(heights.size > 3, `the reads saw only the blocks ${[...heights]}`);
 });

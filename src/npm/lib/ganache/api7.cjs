@@ -28,4 +28,15 @@ function server(options) {
   });
 }
 
-module.exports = { provider, server, default: { provider, server } };
+/** Truffle asks for the networks whose hardforks a fork knows by their block. */
+const __experimental_info = () => ({
+  version: '7.9.2',
+  fork: { knownChainIds: [1, 17_000, 560_048, 11_155_111] },
+});
+
+module.exports = {
+  provider,
+  server,
+  __experimental_info,
+  default: { provider, server, __experimental_info },
+};

@@ -65,14 +65,9 @@ function fromGanache6(given) {
     delete options[name];
   // The API has a lower default than the command.
   options.gasPrice ??= 2_000_000_000;
-  const {
-    _chainId,
-    _chainIdRpc,
-    defaultTransactionGasLimit,
-    logger = { log() {} },
-    ...rest
-  } = options;
+  const { _chainId, _chainIdRpc, defaultTransactionGasLimit, logger, ...rest } = options;
   return imitating('ganache-6', {
+    quiet: !logger,
     ...rest,
     chainId: commonChainId(_chainId, _chainIdRpc),
     logger,

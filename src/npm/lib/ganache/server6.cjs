@@ -40,6 +40,20 @@ class Server6 extends EventEmitter {
   constructor(inner, options) {
     super();
     this.provider = new Provider6(inner.provider, options);
+    this.ganacheProvider = this.provider;
+    /** @type {(act: (forwarder: any) => unknown) => this} */
+    const withPort = (act) => {
+      inner._forwarder().then(act);
+      return this;
+    };
+    this.ref = () => withPort((port) => port?.server.ref());
+    this.unref = () => withPort((port) => port?.server.unref());
+    /** @param {(error: null, count: number) => void} callback */
+    this.getConnections = (callback) => withPort((port) => callback(null, port?.clients.size ?? 0));
+    this.closeAllConnections = () =>
+      void withPort((port) => {
+        for (const client of port?.clients ?? []) client.destroy();
+      });
     this.address = () => inner.address();
     inner.on('open', () => process.nextTick(() => this.emit('listening')));
     inner.on('close', () => process.nextTick(() => this.emit('close')));

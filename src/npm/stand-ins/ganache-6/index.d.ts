@@ -49,6 +49,10 @@ declare namespace Ganache {
     listen(port: number | string, host?: string, callback?: (error: any, state: any) => void): void;
     address(): { address: string; family: string; port: number } | null;
     close(callback?: (error?: Error) => void): void;
+    closeAllConnections(): void;
+    getConnections(callback: (error: Error | null, count: number) => void): this;
+    ref(): this;
+    unref(): this;
   }
 
   function provider(options?: IProviderOptions): Provider;

@@ -11,5 +11,12 @@ export type ServerOptions<_Flavor = 'ethereum'> = praline.ServerOptions;
 export function provider<Flavor = 'ethereum'>(options?: ProviderOptions<Flavor>): Provider;
 export function server<Flavor = 'ethereum'>(options?: ServerOptions<Flavor>): Server<Flavor>;
 
-declare const ganache: { provider: typeof provider; server: typeof server };
+export type _ExperimentalInfo = { version: string; fork: { knownChainIds: number[] } };
+export function __experimental_info(): _ExperimentalInfo;
+
+declare const ganache: {
+  provider: typeof provider;
+  server: typeof server;
+  __experimental_info: typeof __experimental_info;
+};
 export default ganache;
