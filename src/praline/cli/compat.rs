@@ -49,6 +49,7 @@ const OTHER_NETWORK: &str = "praline has the rules of Ethereum, and with `--netw
 /// The flags that are not in the table of ganache's options.
 const WITHOUT_OPTION: &[CompatFlag] = &[
     flag("celo", Values::None, Action::Refuse(OTHER_NETWORK)),
+    flag("tempo", Values::None, Action::Refuse(OTHER_NETWORK)),
     flag(
         "flavor",
         Values::One,

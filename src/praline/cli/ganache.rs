@@ -4,7 +4,7 @@
 //! All other words stay unchanged.
 
 pub(super) mod options;
-mod values;
+pub(super) mod values;
 
 use options::{GanacheOption, Kind, OPTIONS};
 use std::{ffi::OsString, net::IpAddr};
@@ -153,6 +153,7 @@ fn find(name: &str) -> Option<&'static GanacheOption> {
         .find(|option| option.spellings().any(is_meant))
 }
 
-fn plain(name: &str) -> String {
+/// Returns a name without its case, dashes and underscores.
+pub(super) fn plain(name: &str) -> String {
     name.replace(['-', '_'], "").to_ascii_lowercase()
 }

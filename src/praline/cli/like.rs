@@ -39,8 +39,7 @@ pub(super) fn version(words: &[OsString]) -> Option<String> {
     words
         .iter()
         .find(|word| *word == "--version" || *word == "-V")?;
-    let name = flag_in(words).or_else(|| env::var("PRALINE_LIKE").ok())?;
-    let theirs = Persona::named(&name)?;
+    let theirs = persona_of(words)?;
     Some(format!(
         "{}\n{}praline {}",
         theirs.version,
@@ -49,38 +48,33 @@ pub(super) fn version(words: &[OsString]) -> Option<String> {
     ))
 }
 
-/// Where a chain comes from, ordered by how much of it is given.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Origin {
-    /// It begins and ends with this process.
-    New,
-    /// It continues blocks in which the dev accounts play no part.
-    OtherBlocks,
-    /// It may have accounts that an earlier start or a file has funded.
-    Stored,
-}
-
-const ORIGIN_BY_KEY: [(&str, Origin); 8] = [
-    ("chain.genesis_file", Origin::Stored),
-    ("storage.data_dir", Origin::Stored),
-    ("files.state", Origin::Stored),
-    ("files.load_state", Origin::Stored),
-    ("files.import_chain", Origin::OtherBlocks),
-    ("files.fork_facts", Origin::OtherBlocks),
-    ("fork.url", Origin::OtherBlocks),
-    ("fork.url_file", Origin::OtherBlocks),
+/// The keys of a chain that may have accounts which an earlier start or a file has funded.
+const STORED_KEYS: [&str; 4] = [
+    "chain.genesis_file",
+    "storage.data_dir",
+    "files.state",
+    "files.load_state",
+];
+/// The keys of a chain that continues blocks in which the dev accounts play no part.
+const CONTINUED_KEYS: [&str; 4] = [
+    "files.import_chain",
+    "files.fork_facts",
+    "fork.url",
+    "fork.url_file",
 ];
 
-impl Origin {
-    fn of(settings: &Settings, is_restored: bool) -> Self {
-        let given = ORIGIN_BY_KEY
-            .into_iter()
-            .filter_map(|(key, origin)| settings.get(key).map(|_| origin));
-        given
-            .chain(is_restored.then_some(Self::Stored))
-            .max()
-            .unwrap_or(Self::New)
-    }
+/// Returns whether this start creates a chain from nothing, even if it then stores that chain.
+fn begins_at_genesis(settings: &Settings) -> bool {
+    let is_empty = |dir| {
+        Path::new(dir)
+            .read_dir()
+            .map_or(true, |mut all| all.next().is_none())
+    };
+    STORED_KEYS.iter().chain(&CONTINUED_KEYS).all(|key| {
+        settings
+            .get(key)
+            .is_none_or(|value| *key == "storage.data_dir" && value.as_str().is_some_and(is_empty))
+    })
 }
 
 /// Sets what the imitated node chooses anew for each chain, unless a flag or the chain itself has
@@ -94,12 +88,13 @@ pub(super) fn add_defaults_of_new_chain(
     let Some(persona) = name.and_then(Persona::named) else {
         return Ok(());
     };
-    let (flag, origin, mut defaults) = ("--like", Origin::of(settings, is_restored), Vec::new());
-    if persona.has_random_accounts && origin < Origin::Stored && settings.get("account").is_none() {
+    let (flag, mut defaults) = ("--like", Vec::new());
+    let is_stored = is_restored || STORED_KEYS.iter().any(|key| settings.get(key).is_some());
+    if persona.has_random_accounts && !is_stored && settings.get("account").is_none() {
         let phrase = random_phrase("12").map_err(|reason| CliError::Flag { flag, reason })?;
         defaults.push(("accounts.mnemonic", phrase));
     }
-    if persona.starts_like_ganache && origin == Origin::New {
+    if persona.starts_like_ganache && !is_restored && begins_at_genesis(settings) {
         defaults.push(("chain.network_id", clock::now_ms().to_string()));
         let difficulty = u8::from(!persona.habits.is_of_older_release);
         defaults.push(("chain.difficulty", difficulty.to_string()));
@@ -110,6 +105,11 @@ pub(super) fn add_defaults_of_new_chain(
         }
     }
     Ok(())
+}
+
+/// Returns the node that a command line or the environment asks Praline to imitate.
+pub(super) fn persona_of(words: &[OsString]) -> Option<&'static Persona> {
+    Persona::named(&flag_in(words).or_else(|| env::var("PRALINE_LIKE").ok())?)
 }
 
 fn flag_in(words: &[OsString]) -> Option<String> {

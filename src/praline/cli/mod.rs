@@ -22,6 +22,7 @@ mod compat;
 mod completions;
 mod coverage;
 mod departures;
+mod dialect;
 mod flags;
 pub(crate) mod foreground;
 mod ganache;
@@ -151,10 +152,7 @@ pub fn main() -> ExitCode {
         let written = writeln!(io::stdout(), "{version}");
         return ExitCode::from(u8::from(written.is_err()));
     }
-    let mut words = words.into_iter();
-    let program = words.next();
-    let words = program.into_iter().chain(ganache::translate(words));
-    let words: Vec<_> = words.collect();
+    let dialect::Reading { words, warnings } = dialect::read(&words);
     let matches = match flags::command_for(&words).try_get_matches_from(&words) {
         Ok(matches) => matches,
         Err(error) => return refuse(&tips::improve(error, &words)),
@@ -178,6 +176,9 @@ pub fn main() -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
+    for warning in &warnings {
+        printer.warning(warning);
+    }
     let result = task.and_then(|task| run(task, &printer));
     if let Err(error) = &result {
         let mut message = error.to_string();

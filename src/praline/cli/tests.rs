@@ -244,7 +244,7 @@ fn mining_flags_have_the_meaning_of_anvil() {
             );
         }
     }
-    for wrong in ["1.0001", "86401", "x", "1.", "18446744073709551615"] {
+    for wrong in ["1.0001", "1000000001", "x", "1.", "18446744073709551615"] {
         let given = flags::settings(&matched(&["-b", wrong]).unwrap());
         assert_eq!(given.unwrap_err().code(), 2, "{wrong}");
     }

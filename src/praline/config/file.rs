@@ -116,8 +116,8 @@ pub(super) struct ChainSection {
 #[serde(deny_unknown_fields, default)]
 pub(super) struct MiningSection {
     pub(super) automine: Option<bool>,
-    /// The limit is a day.
-    pub(super) interval_ms: Option<Number<0, 86_400_000>>,
+    /// The limit is about 30 years, because scripts pass a huge interval to turn mining off.
+    pub(super) interval_ms: Option<Number<0, 1_000_000_000_000>>,
     #[serde(deserialize_with = "order")]
     pub(super) order: Order,
     pub(super) transactions_per_block: Option<Number<1, 1_000_000>>,

@@ -6,7 +6,8 @@
 function runLike(persona) {
   const index = process.argv[2] === 'ethereum' ? 3 : 2;
   // Subcommands such as `instances list` do not have the flag.
-  if ((process.argv[index] ?? '-').startsWith('-'))
+  // Compose files often repeat the name of the image's command, which ganache ignores.
+  if (/^(-|ganache)/.test(process.argv[index] ?? '-'))
     process.argv.splice(index, 0, `--like=${persona}`);
   require('../../bin/praline.cjs');
 }

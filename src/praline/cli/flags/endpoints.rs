@@ -18,6 +18,8 @@ pub(in crate::cli) enum EndpointError {
     NoNames,
     #[error("`{name}` in foundry.toml needs the variable {variable}; set it, or add it to `.env`")]
     Variable { name: String, variable: String },
+    #[error("Praline cannot fork from an IPC socket; pass that node's HTTP or WebSocket URL")]
+    Socket,
     #[error("{0}")]
     Unreadable(String),
 }
@@ -108,7 +110,11 @@ pub(super) fn resolve(text: &str) -> Result<String, EndpointError> {
             let names: Vec<_> = names.map(str::to_owned).collect();
             // A later part may belong to the URL before it.
             if urls.is_empty() && !part.contains("://") && !part.is_empty() {
-                return Err(if names.is_empty() {
+                let is_socket =
+                    name.starts_with('/') || Path::new(name).extension() == Some("ipc".as_ref());
+                return Err(if is_socket {
+                    EndpointError::Socket
+                } else if names.is_empty() {
                     EndpointError::NoNames
                 } else {
                     EndpointError::Unknown(names)

@@ -20,6 +20,11 @@ pub(super) fn given(flag: &str, text: &str) -> Result<Given, String> {
     let text = match flag {
         "account" => return accounts(text).map(Given::Value),
         "block-time" => milliseconds(text)?,
+        "chain-id" | "fork-chain-id"
+            if let Ok(chain) = text.parse::<alloy_chains::NamedChain>() =>
+        {
+            u64::from(chain).to_string()
+        }
         "deterministic" => GANACHE_MNEMONIC.to_owned(),
         "fork-url" => super::endpoints::resolve(text).map_err(|error| error.to_string())?,
         "networks" => return networks(text).map(Given::Value),
@@ -98,7 +103,7 @@ fn networks(text: &str) -> Result<Value, String> {
 
 /// Reads seconds with decimals. 0 means automine, as in ganache.
 fn milliseconds(text: &str) -> Result<String, String> {
-    let refuse = || format!("`{text}` is not a number of seconds from 0 to 86400");
+    let refuse = || format!("`{text}` is not a number of seconds from 0 to 1000000000");
     let text = text.strip_suffix('s').unwrap_or(text);
     let (whole, decimals) = text.split_once('.').unwrap_or((text, "0"));
     let is_number = |part: &str| !part.is_empty() && part.bytes().all(|b| b.is_ascii_digit());
@@ -111,7 +116,7 @@ fn milliseconds(text: &str) -> Result<String, String> {
         .checked_mul(1000)
         .and_then(|ms| ms.checked_add(thousandths))
     {
-        Some(ms) if ms <= 86_400_000 => Ok(ms.to_string()),
+        Some(ms) if ms <= 1_000_000_000_000 => Ok(ms.to_string()),
         _ => Err(refuse()),
     }
 }

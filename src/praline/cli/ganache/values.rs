@@ -27,7 +27,7 @@ pub(super) fn convert(option: &GanacheOption, text: &str) -> String {
 }
 
 /// Writes a whole number such as `1.5e9` with all its digits.
-fn without_exponent(text: &str) -> Option<String> {
+pub(in crate::cli) fn without_exponent(text: &str) -> Option<String> {
     let (mantissa, exponent) = text.split_once(['e', 'E'])?;
     let (whole, decimals) = mantissa.split_once('.').unwrap_or((mantissa, ""));
     let width = usize::from(exponent.parse::<u8>().ok()?);
