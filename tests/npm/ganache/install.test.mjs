@@ -4,9 +4,19 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { rpc } from '../../clients/lib/nodes.mjs';
 import { freePorts, praline, root, start } from '../../clients/lib/serve.mjs';
 import { projectOf } from '../../projects/plugin/project.mjs';
-import { MANAGERS, built, folderWith, install, modules, run, scratch } from './registry.mjs';
+import {
+  MANAGERS,
+  built,
+  folderWith,
+  install,
+  modules,
+  origin,
+  run,
+  scratch,
+} from './registry.mjs';
 
 const [SIX, SEVEN] = [/^EthereumJS TestRPC\/v2\.13\.2/, /^Ganache\/v7/];
 const VERSIONS = [
@@ -35,6 +45,35 @@ async function versionOfCommand(command, args = []) {
       .result;
   } finally {
     await node.stop();
+  }
+}
+
+/** Also checks that the node has the settings of the project's config. */
+async function versionOfHardhatNode(version, line) {
+  const [{ begin, remove }, port] = [projectOf(version), await freePorts(1)];
+  const accounts = { mnemonic: `${'abandon '.repeat(11)}about`, count: 1 };
+  const settings = { network: { accounts, chainId: 1337, mining: { auto: false } } };
+  const flags = [
+    '--hostname',
+    '127.0.0.1',
+    '--port',
+    `${port}`,
+    '--network',
+    version === 2 ? 'hardhat' : 'default',
+  ];
+  const node = begin([...line.split(' ').slice(2), ...flags], { settings });
+  try {
+    await node.until(/Account #0/g);
+    const ask = (method) => rpc(`http://127.0.0.1:${port}`, method);
+    await ask('cluster_status');
+    assert.deepEqual(
+      await Promise.all(['eth_accounts', 'eth_chainId', 'hardhat_getAutomine'].map(ask)),
+      [['0x9858effd232b4033e47d90003d41ec34ecaeda94'], '0x539', false],
+    );
+    return await ask('web3_clientVersion');
+  } finally {
+    await node.stop();
+    remove();
   }
 }
 
@@ -68,6 +107,16 @@ const PLACES = {
     } finally {
       remove();
     }
+  },
+  async '[config](hardhat.md#running-hardhat-node)'(line) {
+    await versionOfHardhatNode(3, line);
+    return versionOfHardhatNode(2, line);
+  },
+  async 'global packages'(line) {
+    const prefix = folderWith({});
+    const variables = { npm_config_prefix: prefix, npm_config_registry: `${origin}/released/` };
+    await run(['sh', '-c', `npm install --global ganache-cli && ${line}`], prefix, variables);
+    return versionOfCommand(join(prefix, 'bin/ganache-cli'));
   },
   command: (line) => versionOfCommand(join(built, line.split(' ')[0]), line.split(' ').slice(1)),
   async 'shell, once'(line) {

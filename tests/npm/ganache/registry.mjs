@@ -57,12 +57,22 @@ const dependentOf = (name, version) =>
     }),
   );
 
+/** Packs what a project has installed before it switches. */
+const originalOf = (name, version) =>
+  pack(
+    folderWith({
+      'package.json': { name, version, bin: name === 'ganache-cli' ? 'index.js' : undefined },
+      'index.js': `#!/usr/bin/env node\nthrow new Error('this is still the real ${name}');`,
+    }),
+  );
+export const ORIGINALS = { ganache: '7.4.3', 'ganache-core': '2.13.2', 'ganache-cli': '6.12.2' };
+
 const served = new Map();
 const server = http.createServer(({ url }, response) =>
   response.writeHead(served.has(url) ? 200 : 404).end(served.get(url)),
 );
 await once(server.listen(0, '127.0.0.1').unref(), 'listening');
-const origin = `http://127.0.0.1:${server.address().port}`;
+export const origin = `http://127.0.0.1:${server.address().port}`;
 
 async function publish(file, registry) {
   const manifest = JSON.parse(await run(['tar', '-xOf', file, 'package/package.json']));
@@ -89,31 +99,39 @@ const others = [
   await pack(join(modules, 'ws')),
   await dependentOf('ganache', '7.4.3'),
   await dependentOf('ganache-core', '^2.13.2'),
+  ...(await Promise.all(Object.entries(ORIGINALS).map((entry) => originalOf(...entry)))),
 ];
 for (const file of [...others, ...ours.split('\n')]) await publish(file, 'released');
 for (const file of others) await publish(file, 'unreleased');
 
 export const MANAGERS = {
   npm: ['npm', 'install', '--no-audit'],
-  pnpm: [join(modules, '.bin/pnpm'), 'install'],
+  pnpm: [join(modules, '.bin/pnpm'), 'install', '--no-frozen-lockfile'],
   yarn: [join(modules, '.bin/yarn'), 'install'],
 };
 
-/** Returns the folder of a new project. The registry `unreleased` lacks Praline's packages. */
-export async function install(
-  { dependencies, overrides = {} },
-  manager = 'npm',
-  registry = 'released',
-) {
+/**
+ * Installs a project with the real packages, changes it, and installs it again. Returns its folder.
+ * The registry `unreleased` lacks Praline's packages.
+ */
+export async function install(changed, manager = 'npm', registry = 'released') {
   const url = `${origin}/${registry}/`;
-  const folder = folderWith({
-    'package.json': {
+  const folder = folderWith({ '.yarnrc': `registry "${url}"\ndisable-self-update-check true\n` });
+  const before = Object.entries(changed.dependencies).map(([name, range]) => [
+    name,
+    ORIGINALS[name] ?? range,
+  ]);
+  for (const { dependencies, overrides = {} } of [
+    { dependencies: Object.fromEntries(before) },
+    changed,
+  ]) {
+    const manifest = {
       dependencies,
       ...{ npm: { overrides }, yarn: { resolutions: overrides } }[manager],
-    },
-    'pnpm-workspace.yaml': { overrides },
-    '.yarnrc': `registry "${url}"\ndisable-self-update-check true\n`,
-  });
-  await run([...MANAGERS[manager], '--ignore-scripts', '--registry', url], folder);
+    };
+    writeFileSync(join(folder, 'package.json'), JSON.stringify(manifest));
+    writeFileSync(join(folder, 'pnpm-workspace.yaml'), JSON.stringify({ overrides }));
+    await run([...MANAGERS[manager], '--ignore-scripts', '--registry', url], folder);
+  }
   return folder;
 }

@@ -33,6 +33,7 @@ const UNPASSED = /** @satisfies {Record<string, [(network: Network) => unknown, 
     (it) => it.enableTransientStorage && !WITH_TRANSIENT_STORAGE.includes(it.hardfork),
     'transient storage needs the hardfork cancun',
   ],
+  gasEstimationMode: [(it) => it.gasEstimationMode === 'topLevelSuccess', 'estimates also cover inner calls whose failure is caught'],
   hardforkHistory: [(it) => it.hasHardforkHistory && it.forking?.enabled, 'the upstream node executes calls before the fork'],
 });
 
