@@ -1,4 +1,5 @@
-//! A property test: a transaction succeeds with the node's own estimate, however the node is set up.
+//! A property test: a transaction succeeds with the node's own estimate, however the node is set
+//! up.
 
 use crate::harness::{Node, alone_with, eventually, quantity};
 use serde_json::{Value, json};
@@ -72,8 +73,11 @@ async fn a_send_with_the_nodes_estimate_succeeds() {
                 if let Some(block) = block {
                     request["gas"] = node.ask("eth_estimateGas", json!([request, block])).await;
                 }
-                println!("{flags:?}, estimated at {block:?}: {request}");
-                assert_eq!(status_of(&node, &request, mining).await, "0x1");
+                let status = status_of(&node, &request, mining).await;
+                assert_eq!(
+                    status, "0x1",
+                    "{flags:?}, estimated at {block:?}: {request}"
+                );
             }
         }
     }

@@ -147,9 +147,9 @@ fn search(
     let peak = gas.total_gas_spent().max(gas.tx_gas_used());
     // What a new account costs is exact, too (EIP-8037).
     let tries_peak = precision != Precision::Tolerant || (is_transfer && rules.has_state_gas());
-    // Ethereum's cap may be off here, but a failing inner call that burns all gas is no reason to
-    // exceed it.
-    let cap = rules.gas_caps().transaction;
+    // Ethereum's cap and the block's limit may be off here, but a failing inner call that burns all
+    // gas is no reason to exceed them.
+    let cap = rules.gas_caps().transaction.min(executor.block_gas_limit());
     let fits_cap = highest > cap && peak > cap / 2 && succeeds(executor, cap, allowed)?;
     let highest = if fits_cap { cap } else { highest };
     if tries_peak && peak <= highest && succeeds(executor, peak, allowed)? {

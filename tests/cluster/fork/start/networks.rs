@@ -217,7 +217,10 @@ async fn a_fork_of_arbitrum_drops_tips_and_gives_calls_the_usual_gas() {
     // Returns the result of an expression.
     let code = |expression: &str| format!("0x{expression}5f5260205ff3");
     let gas = node.call("eth_call", json!([{"data": code("5a")}])).await;
-    assert!((49_000_000..50_000_000).contains(&quantity(&gas)), "{gas}");
+    assert!(
+        (199_000_000..200_000_000).contains(&quantity(&gas)),
+        "{gas}"
+    );
     // GASPRICE - BASEFEE.
     let tip = json!({"from": FIRST, "data": code("483a03"), "gas": "0x30000", "gasPrice": "0x174876e800"});
     assert_eq!(node.call("eth_call", json!([tip])).await, word(0));
