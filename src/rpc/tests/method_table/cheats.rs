@@ -68,10 +68,10 @@ fn each_entry_has_the_parameters_of_its_methods_and_an_example() {
             assert_eq!(theirs, super::parameters(method), "{alias} as {name}");
         }
         let example = entry.split_once(&format!("\ncast rpc {name}"));
-        let example = example.and_then(|(_, rest)| rest.split("```").next());
+        let example = example.and_then(|(_, rest)| rest.split("```").nth(2));
         assert!(
-            example.is_some_and(|example| example.contains("\n# ")),
-            "{name} has no example with its result in a comment"
+            example.is_some_and(|example| example.starts_with("text\n")),
+            "{name} has no example with its result"
         );
     }
 }

@@ -117,10 +117,10 @@ fn each_own_method_has_an_entry_with_its_signature_result_and_example() {
     for (name, entry) in entries(&page) {
         assert!(entry.contains("\n- Result: "), "{name} has no result");
         let example = entry.split_once(&format!("cast rpc {name}"));
-        let after_call = example.and_then(|(_, rest)| rest.lines().nth(1));
+        let after_call = example.and_then(|(_, rest)| rest.split("```").nth(2));
         assert!(
-            after_call.is_some_and(|line| line.starts_with("# ")),
-            "{name} has no example with its result in a comment"
+            after_call.is_some_and(|block| block.starts_with("text\n")),
+            "{name} has no example with its result"
         );
         let method = own[name];
         let (parameters, role) = (named_parameters(method, entry), role(method.access));
