@@ -18,6 +18,7 @@ use super::{
     host::{Host, random_id},
     logs,
 };
+use crate::protocol::conventions::Conventions;
 use crate::protocol::{
     block_size::SHORT_BYTES,
     error::{Cause, RpcError},
@@ -213,13 +214,33 @@ impl Filters {
         })
     }
 
-    /// Creates a local filter , and returns its id.
+    /// Creates a local filter with a long id.
+    #[cfg(test)]
     pub(crate) fn create(
         &self,
         kind: FilterKind,
         owner: impl Into<Owner>,
     ) -> Result<String, RpcError> {
-        let (id, mut store) = (random_id(&*self.host)?, self.current());
+        self.create_as(random_id(&*self.host)?, kind, owner)
+    }
+
+    /// Draws the id of a filter.
+    pub(crate) fn new_id(&self, conventions: &Conventions) -> Result<String, RpcError> {
+        let mut id = random_id(&*self.host)?;
+        if conventions.has_short_filter_ids {
+            id.truncate("0x".len() + 12);
+        }
+        Ok(id)
+    }
+
+    /// Creates a local filter, and returns its id.
+    pub(crate) fn create_as(
+        &self,
+        id: String,
+        kind: FilterKind,
+        owner: impl Into<Owner>,
+    ) -> Result<String, RpcError> {
+        let mut store = self.current();
         let mut filter = self.admit(Arc::new(kind), owner.into())?;
         filter.watcher = match &self.source {
             Source::Main(events) => {

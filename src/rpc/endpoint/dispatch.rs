@@ -90,7 +90,13 @@ impl Endpoint {
             }
         };
         let (payload, was_long) = self.step_by_step(pin!(self.call(&request, caller))).await;
-        let response = match request.id {
+        let missing_id = self
+            .context
+            .node
+            .conventions
+            .answers_notifications
+            .then_some("null");
+        let response = match request.id.or(missing_id) {
             Some(id) => Some((id, self.counted(&request, payload, memory).await)),
             None => None,
         };

@@ -50,6 +50,10 @@ pub(crate) struct Conventions {
     pub(crate) event_order: EventOrder,
     /// Whether a failed estimate runs once more, to find the instruction at which it fails.
     pub(crate) locates_failures: bool,
+    /// Whether a request without an id gets a response.
+    pub(crate) answers_notifications: bool,
+    /// Whether the id of a filter fits a JavaScript number, like those of a node that counts them.
+    pub(crate) has_short_filter_ids: bool,
 }
 
 /// Where a socket puts the events of a write, relative to its response.
@@ -86,5 +90,7 @@ impl Conventions {
         normal_close: None,
         event_order: EventOrder::Any,
         locates_failures: false,
+        answers_notifications: false,
+        has_short_filter_ids: false,
     };
 }

@@ -200,7 +200,7 @@ async fn with_like_blocks_have_a_total_difficulty_and_creations_get_their_estima
     );
     for node in Like::ALL {
         let servers = like(node).await;
-        let creation = json!([{"data": "0x60015ff3"}]);
+        let creation = json!([{"from": servers.account(0), "data": "0x60015ff3"}]);
         let filled = servers
             .call(1, "eth_fillTransaction", creation.clone())
             .await;
@@ -239,4 +239,27 @@ async fn like_hardhat_gas_above_the_cap_is_rejected() {
         let error = servers.error(1, method, request("0x1000001")).await;
         assert_eq!(error, (-32000, message.to_owned()));
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn like_ganache_old_clients_can_read_the_answers() {
+    let servers = like(Like::Ganache).await;
+    let without_id = r#"{"jsonrpc":"2.0","method":"eth_blockNumber"}"#;
+    for message in [without_id, &format!("[{without_id}]")] {
+        assert!(servers.post(1, message).await.contains(r#""result":"0x0""#));
+    }
+    let filter = servers.call(1, "eth_newBlockFilter", json!([])).await;
+    assert!(u64::from_str_radix(&filter.as_str().unwrap()[2..], 16).unwrap() < 1 << 53);
+    assert_eq!(
+        servers
+            .call(2, "eth_getFilterChanges", json!([filter]))
+            .await,
+        json!([])
+    );
+    let metadata = servers.call(1, "hardhat_metadata", json!([])).await;
+    assert_eq!(metadata.get("forkedNetwork"), None);
+    let (_, message) = servers
+        .error(1, "eth_sendTransaction", json!([{"to": OTHER}]))
+        .await;
+    assert_eq!(message, "from not found; is required");
 }

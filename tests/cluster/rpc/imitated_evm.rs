@@ -18,8 +18,12 @@ const NEEDS_GAS: &str = "0x5f355a11600857fe5b";
 
 /// Sends a transaction, and returns its output as a trace finds it.
 async fn traced_output(node: &mut Running, to: Value) -> u128 {
+    let from = node.ask("eth_accounts", json!([])).await[0].take();
     let hash = node
-        .ask("eth_sendTransaction", json!([{"to": to, "gas": 300_000}]))
+        .ask(
+            "eth_sendTransaction",
+            json!([{"from": from, "to": to, "gas": 300_000}]),
+        )
         .await;
     quantity(
         &node

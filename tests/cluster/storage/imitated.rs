@@ -117,7 +117,8 @@ async fn sending_signing_and_filling_complete_a_transaction_alike() {
         "--like=hardhat",
     ] {
         let mut chain = Running::start(dir.path(), 1, &[flag]).await;
-        let request = json!([{"to": "0x00000000000000000000000000000000000000aa"}]);
+        let from = chain.ask("eth_accounts", json!([])).await[0].take();
+        let request = json!([{"from": from, "to": "0x00000000000000000000000000000000000000aa"}]);
         let filled = chain.ask("eth_fillTransaction", request.clone()).await;
         let signed = chain.ask("eth_signTransaction", request.clone()).await;
         let hash = json!([chain.ask("eth_sendTransaction", request).await]);

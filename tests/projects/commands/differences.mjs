@@ -51,7 +51,14 @@ export function isBroken(tool, { words, repeats }, theirs) {
   // ganache turns a repeated value into a list, and anvil cannot pay its own fee with these flags.
   const isSuspect = tool === 'anvil' ? /priority-fee|canyon/.test(words) : repeats;
   const hasNoNumber = Object.values(theirs).some((value) => value === null || Number.isNaN(value));
-  return 'refused' in theirs || (isSuspect && (theirs.transfer !== 'mined' || hasNoNumber));
+  // yargs takes a repeated value of 1 for a counter, so `-a 1 -a 1` gives two accounts by accident.
+  const isCounted =
+    tool.startsWith('ganache') &&
+    repeats &&
+    words.filter((word) => /(^|=)["']?1["']?$/.test(word)).length > 1;
+  return (
+    'refused' in theirs || isCounted || (isSuspect && (theirs.transfer !== 'mined' || hasNoNumber))
+  );
 }
 
 /** Returns a line for each difference that no rule explains. */

@@ -60,7 +60,7 @@ pub(super) fn rewrite(typed: &[&str], warnings: &mut Vec<String>) -> Vec<String>
             warnings.push(
                 "`--gas-price` changes nothing: as in anvil, it needs a `--hardfork` before london"
                     .to_owned(),
-            )
+            );
         }
         price => words.extend(price.map(|price| format!("--gas-price={price}"))),
     }

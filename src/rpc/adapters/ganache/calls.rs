@@ -1,6 +1,7 @@
 //! Translates the parameters and results in which ganache differs.
 
 use crate::{
+    adapters::hardhat::calls::metadata,
     adapters::{Exchange, Translation, persona::ByMethod, translations},
     context::call::RpcResult,
     methods::forked,
@@ -19,6 +20,8 @@ pub(super) const TRANSLATIONS: ByMethod<Translation> = translations![
     "eth_getTransactionReceipt" | "eth_getTransactionByHash" | "eth_getBlockByHash" => with_short::<HASH_DIGITS>;
     "eth_getStorageAt" => storage_at;
     "eth_getLogs" => logs;
+    // ganache lacks this method, so OpenZeppelin's plugins read any result as Hardhat's.
+    "hardhat_metadata" => metadata;
     "web3_sha3" => sha3;
     "eth_accounts" | "personal_listAccounts" => accounts;
     "eth_feeHistory" => fee_history;

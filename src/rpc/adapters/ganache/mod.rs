@@ -44,6 +44,8 @@ pub(super) static PERSONA: Persona = Persona {
         habits
     },
     conventions: Conventions {
+        answers_notifications: true,
+        has_short_filter_ids: true,
         client: "Ganache/v7.9.2/EthereumJS TestRPC/v7.9.2/ethereum-js",
         event_order: EventOrder::LastBlockAfterResponse,
         struct_logs: StructLogForm::Ganache,

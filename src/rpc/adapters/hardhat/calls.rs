@@ -171,7 +171,11 @@ async fn new_block_filter(exchange: Exchange<'_>) -> RpcResult {
         return exchange.pass().await;
     }
     let call = &exchange.call;
-    let id = call.filters.create(FilterKind::Blocks, &call.caller)?;
+    let id = call.filters.create_as(
+        call.filters.new_id(&call.node.conventions)?,
+        FilterKind::Blocks,
+        &call.caller,
+    )?;
     let chain = call.backend.local();
     let (hash, number) = (chain.head().hash, chain.head().header.number);
     if let Err(error) =
@@ -207,7 +211,7 @@ async fn poll_filter(exchange: Exchange<'_>) -> RpcResult {
 }
 
 /// Leaves out `forkedNetwork` unless the chain is a fork.
-async fn metadata(exchange: Exchange<'_>) -> RpcResult {
+pub(in crate::adapters) async fn metadata(exchange: Exchange<'_>) -> RpcResult {
     exchange
         .edit_result(|metadata| {
             if metadata["forkedNetwork"].is_null() {

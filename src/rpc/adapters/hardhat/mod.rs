@@ -1,6 +1,6 @@
 //! Imitates Hardhat's network. A method's twin in `anvil_` mostly keeps anvil's meaning.
 
-mod calls;
+pub(super) mod calls;
 pub(super) mod errors;
 
 use super::persona::{OWN, Persona};
@@ -41,6 +41,7 @@ pub(super) static PERSONA: Persona = Persona {
         habits
     },
     conventions: Conventions {
+        has_short_filter_ids: true,
         client: "HardhatNetwork/3.17.0",
         event_order: EventOrder::BeforeResponse,
         struct_logs: StructLogForm::Padded,

@@ -89,7 +89,11 @@ async fn id_of_new(call: &Call, kind: FilterKind) -> Result<String, RpcError> {
     {
         return Ok(id);
     }
-    call.filters.create(kind, &call.caller)
+    call.filters.create_as(
+        call.filters.new_id(&call.node.conventions)?,
+        kind,
+        &call.caller,
+    )
 }
 
 /// Returns the members with which a chain shares its filters.
@@ -119,9 +123,11 @@ async fn new_filter(call: Call, criteria: Option<FilterCriteria>) -> RpcResult {
     }
     // The filter comes before the search, so that no block falls between them. Only this node has the found logs.
     call.chain().await?;
-    let id = call
-        .filters
-        .create(FilterKind::Logs(criteria.clone()), &call.caller)?;
+    let id = call.filters.create_as(
+        call.filters.new_id(&call.node.conventions)?,
+        FilterKind::Logs(criteria.clone()),
+        &call.caller,
+    )?;
     if let Err(error) = look_back(&call.pinned(), &id, criteria, (from, to)).await {
         call.filters.remove(&id);
         return Err(error);

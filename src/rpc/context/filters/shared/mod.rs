@@ -19,7 +19,7 @@ use crate::{
     context::{
         call::{Call, RpcResult},
         delivered::Delivered,
-        host::{random, random_id},
+        host::random,
         peers::{self, Message, QUICK, ask_all},
     },
     protocol::{block_size::SHORT_BYTES, error::RpcError, format::Json, limits::Group},
@@ -334,7 +334,7 @@ pub(crate) async fn create(
     };
     admit()?;
     filters.until_copied(peers).await?;
-    let id = random_id(&*filters.host)?;
+    let id = filters.new_id(&call.node.conventions)?;
     match publish(
         &*call.backend,
         &Notice::Create {
