@@ -31,6 +31,9 @@ const WORDS_MAX: usize = 1_000_000;
 /// The size of the writes to memory that are recorded. `docs/limits.md` states it.
 const MEMORY_BYTES_MAX: usize = 16 << 20;
 
+/// The number of reads of storage that are recorded. `docs/limits.md` states it.
+const READS_MAX: usize = 10_000;
+
 /// What a frame has done.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
@@ -49,6 +52,12 @@ pub struct FrameEffects {
     pub words: Vec<U256>,
     /// Its effects, each with the number of instructions that had begun.
     pub effects: Vec<(usize, Effect)>,
+    /// The account whose storage it uses.
+    pub account: Address,
+    /// The number of instructions that had begun at each read of storage, its slot and its value.
+    pub reads: Vec<(usize, U256, U256)>,
+    /// Whether the limit has left out some of its reads.
+    pub lacks_reads: bool,
     /// The parts of its memory that it wrote, each with the number of instructions that had begun.
     pub memory_writes: Vec<(usize, Range<usize>)>,
     /// The bytes of these writes, one after the other. The limit leaves the last write without
@@ -108,6 +117,7 @@ struct Open {
     has_computed: bool,
     /// The write of the last instruction. It has happened only if another instruction follows.
     write: Option<(Slot, U256)>,
+    read_slot: Option<U256>,
     memory_write: Option<Range<usize>>,
     lacks_memory: bool,
 }
@@ -120,6 +130,7 @@ struct Recorder {
     slots: HashMap<Slot, Option<U256>>,
     journal: Vec<(Slot, Option<U256>)>,
     words: usize,
+    reads: usize,
     memory_bytes: usize,
     bytes: usize,
 }
@@ -166,6 +177,12 @@ impl RecordedSize for Recorder {
 }
 
 impl<C> Inspector<C> for Recorder {
+    fn initialize_interp(&mut self, interpreter: &mut Interpreter, _: &mut C) {
+        if let Some(frame) = self.frames.last_mut() {
+            frame.account = interpreter.input.target_address;
+        }
+    }
+
     fn step(&mut self, interpreter: &mut Interpreter, _: &mut C) {
         if let Some((key @ (address, slot), after)) =
             self.open.last_mut().and_then(|open| open.write.take())
@@ -187,6 +204,17 @@ impl<C> Inspector<C> for Recorder {
         if std::mem::replace(&mut open.has_computed, computes(opcode)) && self.words < WORDS_MAX {
             self.frames[open.index].words.extend(stack.last());
             self.words += 1;
+        }
+        if let (Some(slot), Some(value)) = (open.read_slot.take(), stack.last()) {
+            let frame = &mut self.frames[open.index];
+            self.reads += 1;
+            frame.lacks_reads = self.reads > READS_MAX;
+            frame
+                .reads
+                .extend((!frame.lacks_reads).then_some((open.steps, slot, *value)));
+        }
+        if opcode == opcode::SLOAD {
+            open.read_slot = stack.last().copied();
         }
         if let (SSTORE, [.., value, slot]) = (opcode, stack) {
             open.write = Some(((interpreter.input.target_address, *slot), *value));

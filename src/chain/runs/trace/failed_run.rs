@@ -14,6 +14,7 @@ use super::{
     TraceError, TracedBlock, TracedCall,
     jumps::{Way, stretches},
     limits::{LimitedInspector, RecordedSize, TraceLimits},
+    operations::Operations,
     replay::Replay,
 };
 use alloy::primitives::{Address, Bytes, U256};
@@ -22,11 +23,12 @@ use praline_chain_core::mocks::holder_behind;
 use revm::{
     Database, Inspector,
     bytecode::opcode::EXTCODESIZE,
-    context::{ContextTr, result::HaltReason},
+    context::{ContextTr, JournalTr, result::HaltReason},
     interpreter::{
         CallInputs, CallOutcome, CreateInputs, CreateOutcome, Interpreter, InterpreterResult,
         SuccessOrHalt, interpreter_types::Jumps as _,
     },
+    state::EvmState,
 };
 use std::ops::RangeInclusive;
 
@@ -55,9 +57,23 @@ pub struct Frame {
     pub without_code: Option<(Position, Address)>,
     /// Whether a mock has ended the frame, so that none of `code` ran.
     pub is_mocked: bool,
+    /// What it has computed, if it has failed and the run records [values](Detail::Values).
+    #[doc(hidden)]
+    pub operations: Option<Box<Operations>>,
     /// A frame that succeeded keeps no jumps.
     way: Way,
     last_step: LastStep,
+}
+
+/// What is recorded of a failed frame.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Detail {
+    /// Its path, which a stack trace needs.
+    #[default]
+    Path,
+    /// Also its operations, which explain a failed check.
+    Values,
 }
 
 /// The end of a frame.
@@ -91,6 +107,7 @@ impl Frame {
                 is_mocked: true,
                 position: Position::default(),
                 way: Way::default(),
+                operations: None,
                 ..self
             },
         }
@@ -112,9 +129,17 @@ struct Recorder {
     /// The operand of a running `EXTCODESIZE`.
     measured: Option<Address>,
     bytes: usize,
+    detail: Detail,
 }
 
 impl Recorder {
+    fn new(detail: Detail) -> Self {
+        Self {
+            detail,
+            ..Self::default()
+        }
+    }
+
     fn enter(&mut self, frame: Frame) {
         self.bytes += frame.bytes();
         self.open.push(frame);
@@ -129,7 +154,7 @@ impl Recorder {
         frame.output = result.output.clone();
         frame.end = match SuccessOrHalt::<HaltReason>::from(result.result) {
             SuccessOrHalt::Success(_) => {
-                (frame.way, frame.last_call) = (Way::default(), None);
+                (frame.way, frame.last_call, frame.operations) = (Way::default(), None, None);
                 End::Success
             }
             SuccessOrHalt::Halt(reason) => End::Halt(halt_message(&reason, frame.last_step)),
@@ -143,6 +168,9 @@ impl Recorder {
             self.root = Some(frame);
             return;
         };
+        if let (Some(operations), Some(to)) = (&mut caller.operations, frame.address) {
+            operations.add_call(to, &frame.input, &frame.output);
+        }
         let earlier = caller.last_call.replace((caller.position, Box::new(frame)));
         self.bytes -= earlier.map_or(0, |(_, frame)| frame.bytes());
     }
@@ -158,14 +186,17 @@ impl RecordedSize for Recorder {
     }
 }
 
-impl<C: ContextTr> Inspector<C> for Recorder {
+impl<C: ContextTr<Journal: JournalTr<State = EvmState>>> Inspector<C> for Recorder {
     fn initialize_interp(&mut self, interpreter: &mut Interpreter, _: &mut C) {
+        let depth = self.open.len();
         if let Some(frame) = self.open.last_mut() {
             frame.code = interpreter.bytecode.original_bytes();
+            frame.operations = (self.detail == Detail::Values)
+                .then(|| Box::new(Operations::new(interpreter.input.target_address, depth)));
         }
     }
 
-    fn step(&mut self, interpreter: &mut Interpreter, _: &mut C) {
+    fn step(&mut self, interpreter: &mut Interpreter, context: &mut C) {
         let Some(frame) = self.open.last_mut() else {
             return;
         };
@@ -176,6 +207,9 @@ impl<C: ContextTr> Inspector<C> for Recorder {
         let operand = interpreter.stack.data().last();
         let operand = operand.filter(|_| opcode == EXTCODESIZE);
         self.measured = operand.map(|word| Address::from_word((*word).into()));
+        if let Some(operations) = &mut frame.operations {
+            operations.step(interpreter, context.journal_ref().evm_state());
+        }
     }
 
     fn step_end(&mut self, interpreter: &mut Interpreter, _: &mut C) {
@@ -228,10 +262,21 @@ pub fn of_transaction(
     index: usize,
     limits: TraceLimits<'_>,
 ) -> Result<Option<Frame>, TraceError> {
+    of_transaction_with(Detail::Path, block, index, limits)
+}
+
+/// Does the same as [`of_transaction`] with a chosen detail.
+#[doc(hidden)]
+pub fn of_transaction_with(
+    detail: Detail,
+    block: &TracedBlock<'_>,
+    index: usize,
+    limits: TraceLimits<'_>,
+) -> Result<Option<Frame>, TraceError> {
     let mut replay = Replay::new(block)?;
     replay.advance(block, index, limits)?;
     limits.stopwatch.restart();
-    let limited = LimitedInspector::new(Recorder::default(), limits, 0);
+    let limited = LimitedInspector::new(Recorder::new(detail), limits, 0);
     let (_, limited) = replay.inspect(block.transaction(index)?, limited)?;
     Ok(limited.tracer.into_failure())
 }
@@ -242,7 +287,18 @@ pub fn of_call(
     call: &TracedCall,
     limits: TraceLimits<'_>,
 ) -> Result<Option<Frame>, TraceError> {
-    Ok(record_call(context, call, Recorder::default(), limits)?.into_failure())
+    of_call_with(Detail::Path, context, call, limits)
+}
+
+/// Does the same as [`of_call`] with a chosen detail.
+#[doc(hidden)]
+pub fn of_call_with(
+    detail: Detail,
+    context: &CallContext<'_>,
+    call: &TracedCall,
+    limits: TraceLimits<'_>,
+) -> Result<Option<Frame>, TraceError> {
+    Ok(record_call(context, call, Recorder::new(detail), limits)?.into_failure())
 }
 
 /// Runs a call with a recorder, and returns that.

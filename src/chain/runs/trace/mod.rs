@@ -12,6 +12,7 @@
 //! otterscan    ots_*                                position     the state between two transactions
 //! console      Solidity's console.log               failure      the reason of a failure
 //! tree         frames as text, as in anvil          rehearsal    the same transaction under other rules
+//! operations   what a failed frame computed         slot_changes who changed a slot in a block
 //! failed_run   the way to a failure, for stacks     recorded     calls from dumps, without a state
 //! paths        the jumps of all frames              costs        the gas of each instruction
 //! jumps        the recorder of a frame's jumps
@@ -39,6 +40,8 @@ mod kept;
 mod limits;
 mod mined;
 pub mod opcode_gas;
+#[doc(hidden)]
+pub mod operations;
 pub mod otterscan;
 pub mod parity;
 pub mod paths;
@@ -47,6 +50,8 @@ mod prestate;
 pub(crate) mod recorded;
 pub mod rehearsal;
 mod replay;
+#[doc(hidden)]
+pub mod slot_changes;
 mod struct_log;
 #[cfg(test)]
 mod tests;

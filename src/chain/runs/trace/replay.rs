@@ -194,6 +194,16 @@ impl<'a> Replay<'a> {
         Ok(())
     }
 
+    /// Executes a transaction, and returns its changes without applying them.
+    pub(super) fn outcome_of(
+        &mut self,
+        transaction: &SignedTransaction,
+        limits: TraceLimits<'_>,
+    ) -> Result<ResultAndState, TraceError> {
+        limits.check_state(&self.database)?;
+        self.execute(transaction, None).map_err(failed)
+    }
+
     /// Executes a transaction with an inspector, and returns its changes without applying them.
     pub(super) fn inspect<'w, T>(
         &mut self,
