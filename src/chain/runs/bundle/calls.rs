@@ -12,6 +12,7 @@ use alloy::{
     primitives::Bytes,
     rpc::types::{BlockOverrides, TransactionRequest, state::StateOverride},
 };
+use praline_chain_core::evm::console;
 use revm::{DatabaseCommit as _, context::result::ExecutionResult, inspector::NoOpInspector};
 
 /// Seconds between the blocks of two bundles (reth).
@@ -142,6 +143,10 @@ fn run_call(
         CallError::State(error) => Failed::All(TraceError::State(error)),
         error => Failed::Call(Box::new(error), None),
     })?;
+    if console::is_touched(&outcome.state) {
+        // The same run has just succeeded.
+        let _ = executor.inspect(gas, &mut failures.console);
+    }
     executor.transaction.gas_limit = gas;
     let (block, transaction, _) = executor.parts();
     failures.note(block, transaction, &outcome);

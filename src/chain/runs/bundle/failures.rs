@@ -5,6 +5,7 @@ use alloy::{
     primitives::{Address, Bytes},
     rpc::types::{BlockOverrides, TransactionRequest, state::AccountOverride},
 };
+use praline_chain_core::evm::console::ConsoleRecorder;
 use revm::{
     bytecode::Bytecode,
     context::{BlockEnv, TxEnv, result::ResultAndState},
@@ -21,6 +22,8 @@ pub struct Failures {
     limit: usize,
     /// Each call with the data that it returned. Its overrides contain everything that it has read.
     pub calls: Vec<(TracedCall, Bytes)>,
+    /// What all calls of the sequence have printed, also the successful ones.
+    pub(crate) console: ConsoleRecorder,
 }
 
 impl Failures {
@@ -28,8 +31,14 @@ impl Failures {
     pub fn new(is_wanted: bool) -> Self {
         Self {
             limit: if is_wanted { FAILURES_MAX } else { 0 },
-            calls: Vec::new(),
+            ..Self::default()
         }
+    }
+
+    /// Removes and returns the lines of `console.log`.
+    #[doc(hidden)]
+    pub fn take_console_lines(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.console).into_lines()
     }
 
     pub(crate) fn note(&mut self, block: &BlockEnv, transaction: &TxEnv, outcome: &ResultAndState) {

@@ -19,7 +19,11 @@ use alloy::{
 };
 use alloy_evm::{Evm as _, FromRecoveredTx as _, eth::EthEvmBuilder};
 use praline_chain_core::{
-    evm::{environment::block_environment, overlay_database::DatabaseError},
+    evm::{
+        console::{self, ConsoleRecorder},
+        environment::block_environment,
+        overlay_database::DatabaseError,
+    },
     rejection::Rejection,
     transaction::SignedTransaction,
 };
@@ -29,7 +33,6 @@ use revm::{
         Cfg as _, TxEnv,
         result::{EVMError, ExecutionResult, InvalidTransaction},
     },
-    inspector::NoOpInspector,
 };
 
 /// The result of one transaction of a bundle.
@@ -89,8 +92,9 @@ pub fn call_bundle_noting(
     };
     let database = StateDatabase::new(context.state, context.block_hash, context.cancel);
     let l2 = context.spec.forks.l2();
-    let none: AnyInspector<'_, '_> = &mut NoOpInspector;
-    let evm = EthEvmBuilder::new(database, environment).inspector(none);
+    let mut printed = ConsoleRecorder::default();
+    let recorder: AnyInspector<'_, '_> = &mut printed;
+    let evm = EthEvmBuilder::new(database, environment).inspector(recorder);
     let mut evm = cancellable(l2.prepare(evm.build()), false);
     let balance = |database: &mut StateDatabase<'_>| -> Result<U256, TraceError> {
         let account = database.basic(author);
@@ -110,20 +114,19 @@ pub fn call_bundle_noting(
         if limits.stopwatch.is_over() {
             return Err(TraceError::Timeout);
         }
+        if console::is_touched(&outcome.state) {
+            // An inspector slows a run down, so only one that may print is repeated with it.
+            evm.set_inspector_enabled(true);
+            let _ = evm.transact(l2.priced(run.clone(), base_fee));
+            evm.set_inspector_enabled(false);
+        }
         failures.note(evm.block(), &run, &outcome);
         evm.db_mut().commit(outcome.state);
         limits.check_state(evm.db_mut())?;
         let now = balance(evm.db_mut())?;
         let gas_used = outcome.result.tx_gas_used();
         let tip = l2.tip(envelope, base_fee);
-        let outcome = match outcome.result {
-            ExecutionResult::Success { output, .. } => Ok(output.into_data()),
-            ExecutionResult::Revert { output, .. } => Err((revert_reason(&output), output)),
-            ExecutionResult::Halt { reason, .. } => {
-                let words = halt_message(&reason, LastStep::default());
-                Err((Some(words), Bytes::new()))
-            }
-        };
+        let outcome = outcome_of(outcome.result);
         bytes += 512
             + match &outcome {
                 Ok(output) => 2 * output.len(),
@@ -142,6 +145,8 @@ pub fn call_bundle_noting(
         });
         before = now;
     }
+    drop(evm);
+    failures.console = printed;
     Ok(BundleResult {
         results,
         hash: hasher.finalize(),
@@ -161,5 +166,16 @@ fn failed(error: EVMError<DatabaseError>, run: &TxEnv, bounds: Limits) -> TraceE
         }
         EVMError::Transaction(error) => TraceError::Call(refusal(error, run, bounds)),
         other => TraceError::Execution(other.to_string()),
+    }
+}
+
+fn outcome_of(result: ExecutionResult) -> Result<Bytes, (Option<String>, Bytes)> {
+    match result {
+        ExecutionResult::Success { output, .. } => Ok(output.into_data()),
+        ExecutionResult::Revert { output, .. } => Err((revert_reason(&output), output)),
+        ExecutionResult::Halt { reason, .. } => {
+            let words = halt_message(&reason, LastStep::default());
+            Err((Some(words), Bytes::new()))
+        }
     }
 }

@@ -1,6 +1,6 @@
 //! Implements `eth_createAccessList` (EIP-2930) after geth's `AccessList`.
 
-use super::{CallContext, CallError, executor::CallExecutor};
+use super::{CallContext, CallError, WithConsole, executor::CallExecutor};
 use alloy::rpc::types::{AccessList, TransactionRequest, state::StateOverride};
 use revm::context::result::ExecutionResult;
 use revm_inspectors::access_list::AccessListInspector;
@@ -14,7 +14,30 @@ pub fn create_access_list(
     request: &TransactionRequest,
     state_overrides: Option<&StateOverride>,
 ) -> Result<(AccessList, u64, Option<String>), CallError> {
-    let mut executor = CallExecutor::new(context, request, state_overrides, None)?;
+    access_list_with_console(context, request, state_overrides, false).result
+}
+
+/// An access list, the gas used with it, and the call's error.
+type Listed = (AccessList, u64, Option<String>);
+
+/// Does the same as [`create_access_list`]; `record_console` adds the console's lines.
+pub fn access_list_with_console(
+    context: &CallContext<'_>,
+    request: &TransactionRequest,
+    state_overrides: Option<&StateOverride>,
+    record_console: bool,
+) -> WithConsole<Result<Listed, CallError>> {
+    let executor = CallExecutor::new(context, request, state_overrides, None);
+    WithConsole::record(executor, record_console, |executor| {
+        list_with(executor, context, request)
+    })
+}
+
+fn list_with<'a>(
+    executor: &mut CallExecutor<'a>,
+    context: &CallContext<'a>,
+    request: &TransactionRequest,
+) -> Result<Listed, CallError> {
     executor.imitate_transaction(context, request, None)?;
     let gas = context.gas_limit(request);
     // A legacy transaction has no list.

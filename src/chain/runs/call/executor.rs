@@ -277,9 +277,7 @@ impl<'a> CallExecutor<'a> {
         &mut self,
         gas: u64,
     ) -> Result<(ExecutionResult, InnerFailures), CallError> {
-        let (outcome, failures) = self.inspect_changes(gas, InnerFailures::default())?;
-        self.console_run = console::is_touched(&outcome.state).then_some(gas);
-        Ok((outcome.result, failures))
+        self.inspect(gas, InnerFailures::default())
     }
 
     /// Does what [`Self::run`] does, if that takes some milliseconds at most. Returns `None` if it may take longer, if
@@ -317,6 +315,7 @@ impl<'a> CallExecutor<'a> {
         I: Inspector<EthEvmContext<StateDatabase<'a>>>,
     {
         let (outcome, inspector) = self.inspect_changes(gas, inspector)?;
+        self.console_run = console::is_touched(&outcome.state).then_some(gas);
         Ok((outcome.result, inspector))
     }
 

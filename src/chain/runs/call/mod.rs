@@ -40,6 +40,8 @@ use praline_chain_core::{
 };
 use revm::context::result::{ExecutionResult, Output};
 
+#[doc(hidden)]
+pub use access_list::access_list_with_console;
 pub use access_list::create_access_list;
 pub use estimate::{Precision, estimate_gas, estimate_gas_to, estimate_gas_with_console};
 #[doc(hidden)]
@@ -164,10 +166,10 @@ pub struct WithConsole<T> {
 
 impl<T> WithConsole<Result<T, CallError>> {
     /// Runs `run` on an executor. `record_console`: the console's lines are wanted, which can cost another run.
-    fn record(
-        executor: Result<CallExecutor<'_>, CallError>,
+    fn record<'a>(
+        executor: Result<CallExecutor<'a>, CallError>,
         record_console: bool,
-        run: impl FnOnce(&mut CallExecutor<'_>) -> Result<T, CallError>,
+        run: impl FnOnce(&mut CallExecutor<'a>) -> Result<T, CallError>,
     ) -> Self {
         let mut console = Vec::new();
         let result = executor.and_then(|mut executor| {

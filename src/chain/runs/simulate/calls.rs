@@ -145,7 +145,7 @@ impl Simulation<'_> {
             self.request.trace_transfers && !block.rules.is_active(Hardfork::Amsterdam);
         let recorder = LogRecorder::new(trace_transfers, block.next_log_index);
         let evm = EthEvmBuilder::new(database, block.environment.clone())
-            .inspector(recorder)
+            .inspector((recorder, std::mem::take(&mut self.failures.console)))
             .build();
         let l2 = self.context.spec.forks.l2();
         let mut evm = cancellable(l2.prepare(evm), true)
@@ -167,7 +167,8 @@ impl Simulation<'_> {
                 self.failures.note(&evm.ctx.block, &evm.ctx.tx, &outcome);
                 evm.ctx.journaled_state.database.commit(outcome.state);
                 evm.ctx.journaled_state.database.end_step();
-                Ok((outcome.result, evm.inspector))
+                self.failures.console = evm.inspector.1;
+                Ok((outcome.result, evm.inspector.0))
             }
             Err(error) => {
                 let initcode = block.environment.cfg_env.max_initcode_size();
