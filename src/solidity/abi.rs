@@ -71,6 +71,12 @@ impl Abi {
         (self.0.iter()).find_map(|item| Some((item, item.emitted(log)?)))
     }
 
+    /// Returns the name of the event with a log's first topic.
+    pub(crate) fn event_name(&self, log: &LogData) -> Option<&str> {
+        let topic = *log.topics().first()?;
+        Some(self.0.iter().find(|item| item.topic == Some(topic))?.name())
+    }
+
     pub(crate) fn constructor(&self) -> Option<&Item> {
         self.of_type("constructor").next()
     }
@@ -126,6 +132,10 @@ impl Item {
         }
     }
 
+    pub(crate) fn params(&self) -> &[Param] {
+        self.abi.inputs().map_or(&[], Vec::as_slice)
+    }
+
     /// Returns the number of parameters.
     pub(crate) fn parameters(&self) -> usize {
         self.abi.inputs().map_or(0, Vec::len)
@@ -142,7 +152,7 @@ impl Item {
 
     /// Decodes arguments that no selector precedes.
     pub(crate) fn inputs(&self, data: &[u8]) -> Option<Vec<Argument>> {
-        decode(self.abi.inputs().map_or(&[][..], Vec::as_slice), data)
+        decode(self.params(), data)
     }
 
     /// Decodes the return data of a function.

@@ -4,9 +4,8 @@
 //! frame       a frame's instructions → rows          rows       the tree while it grows
 //! known_code  what the frames of a code share        lines      rows → confirmed lines and names
 //! stack       the stack at each instruction          memory     pointers → compound values
-//! types       a type's words → its type in the ABI   signature  declarations and words → values
+//! text        a row → a line for a terminal          signature  declarations → values
 //! open_call   arguments and results                  locals     what statements assign
-//! text        a row → a line for a terminal
 //! ```
 //!
 //! *Invariant.* A value is shown only if the stack has exactly the shape that the function's declaration calls for.
@@ -22,10 +21,9 @@ mod rows;
 mod signature;
 mod stack;
 mod text;
-mod types;
 
-use crate::{Value, artifacts::Project};
-use alloy::primitives::{Address, B256};
+use crate::{Value, artifacts::Project, storage::Place};
+use alloy::primitives::{Address, B256, U256};
 pub use alloy_json_abi::Param;
 use praline_chain::evm::trace::{
     costs::Costs,
@@ -55,6 +53,8 @@ pub struct CallTree<'a> {
     pub preimages: BTreeMap<B256, Vec<u8>>,
     /// Whether a limit has left out assignments or rows. Their gas counts for their parents.
     pub is_truncated: bool,
+    /// Whether any code that ran has a source map. A getter has one, but no function.
+    pub knows_sources: bool,
 }
 
 /// One thing that has happened.
@@ -79,6 +79,22 @@ pub struct Row<'a> {
     pub round: Option<usize>,
     /// What its function has assigned to local variables, in order.
     pub assignments: Vec<Assignment<'a>>,
+    /// For a write, the variables in its slot.
+    pub places: Vec<Place<'a>>,
+    /// What it has read from storage itself, in order and without repetitions.
+    pub reads: Vec<Read<'a>>,
+}
+
+/// A word that was read from storage.
+#[derive(Debug)]
+#[non_exhaustive]
+#[allow(missing_docs)]
+pub struct Read<'a> {
+    pub address: Address,
+    pub slot: U256,
+    pub word: U256,
+    /// The variables in its slot.
+    pub places: Vec<Place<'a>>,
 }
 
 /// A function in a source.
@@ -107,6 +123,8 @@ pub struct Round {
     pub lines: [usize; 2],
     /// The offset of the loop in its source.
     pub statement: usize,
+    /// Its place among the rounds of its loop, from 1. A long loop lacks those in its middle.
+    pub number: usize,
     /// The round of the loop around it.
     pub parent: Option<usize>,
     /// The first lines of its statements that have run, without those in inner loops.
@@ -200,6 +218,7 @@ pub fn call_tree<'a>(
         let contract = *contracts
             .entry(key)
             .or_insert_with(|| project.contract_at(&frame.code, frame.address));
+        rows.set_contract(index, contract);
         let code = contract.and_then(|contract| {
             let known = codes.entry((ptr::from_ref(contract), frame.address.is_none()));
             known
@@ -209,6 +228,7 @@ pub fn call_tree<'a>(
         frame::add(&mut rows, costs, index, code, &value_room);
     }
     let mut tree = lines::into_tree(rows);
+    tree.knows_sources = codes.values().any(Option::is_some);
     for (name, members) in codes.values().flatten().flat_map(|code| code.types.enums()) {
         let known = tree.enums.entry(name).or_insert_with(|| members.to_vec());
         if known != members {

@@ -11,11 +11,13 @@
 //! Recursive calls and calls through a variable give fewer frames.
 
 use crate::{
+    Compiled,
     outline::{Function, Source},
     syntax::{CONSTRUCTOR, FALLBACK, RECEIVE},
 };
+use alloy::primitives::map::HashMap;
 use std::{
-    collections::{BTreeMap, HashMap},
+    collections::BTreeMap,
     ops::{Range, RangeInclusive},
     ptr,
     sync::Arc,
@@ -32,8 +34,9 @@ const PUSH32: u8 = 0x7f;
 pub(crate) struct CodeMap<'a> {
     instructions: Vec<Instruction<'a>>,
     sources: &'a BTreeMap<u32, Arc<Source>>,
-    /// Whether solc's IR pipeline made the code. It alone maps its helpers to a whole contract, which otherwise has
-    /// only the dispatcher: no jump into a function, no signed comparison, and no shift to the left.
+    /// Whether solc's IR pipeline made the code. Without metadata the map tells: that pipeline maps
+    /// its helpers to a whole contract, which otherwise has no jump into a function, no signed
+    /// comparison, and no shift to the left.
     pub(crate) is_from_ir: bool,
 }
 
@@ -82,7 +85,13 @@ impl<'a> Span<'a> {
         ptr::eq(self.function, function)
     }
 
-    pub(crate) fn text(&self) -> &str {
+    pub(crate) fn contains(&self, inner: &Span<'_>) -> bool {
+        inner.is_in(self.function)
+            && self.bytes.start <= inner.bytes.start
+            && inner.bytes.end <= self.bytes.end
+    }
+
+    pub(crate) fn text(&self) -> &'a str {
         self.source.text.get(self.bytes.clone()).unwrap_or_default()
     }
 
@@ -137,26 +146,36 @@ impl Entry {
 /// Reads solc's source map: `start:length:source:jump` for each instruction, where an empty field repeats.
 pub(crate) fn entries(map: &str) -> impl Iterator<Item = Entry> {
     let (mut fields, mut jump) = ([None::<usize>; 3], b'-');
-    map.split(';').map(move |entry| {
-        let mut texts = entry.split(':');
-        for (field, text) in fields.iter_mut().zip(texts.by_ref()) {
-            if !text.is_empty() {
-                *field = text.parse().ok();
+    // Each failure reads the map again, and splitting bytes is several times cheaper than text.
+    let number = |digits: &[u8]| {
+        digits.iter().try_fold(0_usize, |number, digit| {
+            number
+                .checked_mul(10)?
+                .checked_add(char::from(*digit).to_digit(10)? as usize)
+        })
+    };
+    map.as_bytes()
+        .split(|byte| *byte == b';')
+        .map(move |entry| {
+            let mut texts = entry.split(|byte| *byte == b':');
+            for (field, text) in fields.iter_mut().zip(texts.by_ref()) {
+                if !text.is_empty() {
+                    *field = number(text);
+                }
             }
-        }
-        jump = texts
-            .next()
-            .and_then(|text| text.bytes().next())
-            .unwrap_or(jump);
-        let [start, length, number] = fields;
-        let span = || {
-            Some((
-                u32::try_from(number?).ok()?,
-                start?..start?.checked_add(length?)?,
-            ))
-        };
-        Entry { span: span(), jump }
-    })
+            jump = texts
+                .next()
+                .and_then(|text| text.first().copied())
+                .unwrap_or(jump);
+            let [start, length, number] = fields;
+            let span = || {
+                Some((
+                    u32::try_from(number?).ok()?,
+                    start?..start?.checked_add(length?)?,
+                ))
+            };
+            Entry { span: span(), jump }
+        })
 }
 
 /// Pairs the instructions of a code with the entries of its map.
@@ -220,6 +239,14 @@ impl<'a> CodeMap<'a> {
         }
     }
 
+    /// Replaces the guess about the pipeline by what a contract's metadata states.
+    pub(crate) fn built_as(mut self, contract: Option<&Compiled>) -> Self {
+        self.is_from_ir = contract
+            .and_then(Compiled::is_from_ir)
+            .unwrap_or(self.is_from_ir);
+        self
+    }
+
     fn instructions(&self, pcs: &RangeInclusive<u32>) -> &[Instruction<'a>] {
         let first = self
             .instructions
@@ -256,7 +283,7 @@ impl<'a> CodeMap<'a> {
     ) -> (Vec<Span<'a>>, bool) {
         let mut stack = Vec::new();
         // For each number, the span of its last push, and whether that was in a merged block.
-        let mut pushes: HashMap<u32, (Option<&Span<'a>>, bool)> = HashMap::new();
+        let mut pushes: HashMap<u32, (Option<&Span<'a>>, bool)> = HashMap::default();
         let (mut has_returned, mut is_lost) = (false, false);
         for pcs in path {
             let instructions = self.instructions(&pcs);

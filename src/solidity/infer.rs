@@ -7,9 +7,11 @@ use crate::{
     abi::Item,
     artifacts::{Compiled, Project},
     cause::OUT_OF_GAS,
+    check::{self, Check, Site, Surroundings},
     code_map::{CodeMap, Span},
     coverage::{called_function, stack_at_revert},
     outline::{Owner, Source},
+    storage::Preimages,
     suspects::Review,
     syntax::{CONSTRUCTOR, FALLBACK},
 };
@@ -19,30 +21,78 @@ use std::{collections::BTreeMap, sync::Arc};
 
 const SLT: u8 = 0x12;
 const RETURNDATASIZE: u8 = 0x3d;
+const RETURNDATACOPY: u8 = 0x3e;
 const JUMPI: u8 = 0x57;
 /// The first instructions of a library, which compare its own address: `PUSH20`, and `ADDRESS` after its data.
 const LIBRARY_GUARD: [(usize, u8); 2] = [(0, 0x73), (21, 0x30)];
 
 /// Explains the outermost frame of a failed run.
 pub fn explain(root: &Frame, project: &Project) -> StackTrace {
+    follow(root, project, &|_, _, _, _| None)
+}
+
+/// Does the same, and adds the values that decided the failure if the run has recorded them.
+pub fn explain_with_values(
+    root: &Frame,
+    project: &Project,
+    surroundings: Surroundings<'_, '_>,
+) -> StackTrace {
+    follow(root, project, &|run, callers, cause, stack| {
+        let Run {
+            frame,
+            contract,
+            entry,
+            ref map,
+            ..
+        } = *run;
+        let operations = frame.operations.as_deref()?;
+        let (mut contracts, mut preimages) = (Vec::new(), Preimages::new());
+        for (frame, contract) in callers.iter().rev() {
+            let own = frame.operations.as_ref();
+            if let Some(own) = own.filter(|own| own.account == operations.account) {
+                contracts.extend(*contract);
+                preimages.extend(own.preimages.clone());
+            }
+        }
+        let site = Site {
+            frame,
+            operations,
+            contract,
+            entry,
+            map,
+            cause,
+            stack,
+        };
+        check::explain(&site, (contracts, preimages), surroundings)
+    })
+}
+
+/// Gets the run in which a failure began, all frames down to it, the cause and its own stack.
+type ExplainCheck<'a> =
+    &'a dyn Fn(&Run<'_>, &[(&Frame, Option<&Compiled>)], &Cause, &[Span<'_>]) -> Option<Check>;
+
+fn follow(root: &Frame, project: &Project, explain_check: ExplainCheck<'_>) -> StackTrace {
     for frame in std::iter::successors(Some(root), |frame| Some(&*frame.last_call.as_ref()?.1)) {
         if let Some(address) = frame.address.filter(|_| frame.end != End::Success) {
             project.announce(&frame.code, address);
         }
     }
-    let mut frames = Vec::new();
+    let (mut frames, mut callers) = (Vec::new(), Vec::new());
     let mut frame = root;
     loop {
         let run = Run::new(frame, project);
+        callers.push((frame, run.contract));
         let Some((position, inner)) = run.propagated() else {
             let cause = run.cause(project);
-            frames.extend(run.frames(&run.last_stack(&cause)));
+            let stack = run.last_stack(&cause);
+            frames.extend(run.frames(&stack));
             frames.reverse();
             let data = match root.end {
                 End::Revert => root.output.clone(),
                 _ => Bytes::new(),
             };
             return StackTrace {
+                check: explain_check(&run, &callers, &cause, &stack),
                 cause,
                 data,
                 frames,
@@ -93,7 +143,7 @@ impl<'a> Run<'a> {
             Some(_) => contract.abi.called(&frame.input),
             None => contract.abi.constructor(),
         });
-        let map = CodeMap::new(&frame.code, map, sources);
+        let map = CodeMap::new(&frame.code, map, sources).built_as(contract);
         let function = contract
             .filter(|_| map.is_from_ir && !is_creation)
             .and_then(|contract| called_function(contract, &frame.input));
@@ -218,7 +268,14 @@ impl<'a> Run<'a> {
         let is_same = match (&self.frame.end, &inner.end) {
             (End::Halt(own), End::Halt(theirs)) => own == theirs && own == OUT_OF_GAS,
             (_, End::Success) | (End::Halt(_), _) => false,
-            (_, End::Revert) if !inner.output.is_empty() => self.frame.output == inner.output,
+            (_, End::Revert) if !inner.output.is_empty() => {
+                // A frame may catch an error, and then fail with an equal one of its own.
+                self.frame.output == inner.output
+                    && self
+                        .opcodes_since(*position)
+                        .any(|opcode| opcode == RETURNDATACOPY)
+                    && !check::has_own_error(self.frame)
+            }
             // Both may be empty by chance. Code that propagates data runs RETURNDATASIZE after its last JUMPI.
             _ => {
                 let mut last = self

@@ -9,6 +9,8 @@
 //! gas         calls → gas by contract and function  coverage/    frames → statements and branches that ran
 //! syntax      source text → tokens and declarations realign      a shifted source map → one that fits
 //! gaps        what a report does not know           scope        the sources of a report
+//! check       a failed check → its values           storage      a slot → its variables
+//! types       a name → its declaration and type
 //! call_tree   instructions → calls, writes and events in order
 //! ```
 //!
@@ -20,6 +22,8 @@ mod artifacts;
 #[doc(hidden)]
 pub mod call_tree;
 mod cause;
+#[doc(hidden)]
+pub mod check;
 mod code_map;
 mod coverage;
 mod decode;
@@ -31,10 +35,13 @@ mod profile;
 mod realign;
 mod scope;
 mod stack_trace;
+#[doc(hidden)]
+pub mod storage;
 mod suspects;
 mod syntax;
 #[cfg(test)]
 mod tests;
+mod types;
 mod values;
 
 #[doc(hidden)]
@@ -52,6 +59,8 @@ pub use coverage::{
 pub use decode::{Accounts, Creation, Decoded, Decoder, Identity, Narrative, ProxyKind, Unit};
 pub use gaps::{Gap, GapKind, UnknownCode};
 pub use gas::{GasRow, GasUsage};
+#[doc(hidden)]
+pub use infer::explain_with_values;
 pub use infer::{explain, locate};
 pub use profile::{Profile, ProfileNode, profile};
 pub use scope::{INCLUDED, Scope, check_included};

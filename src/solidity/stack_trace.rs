@@ -1,6 +1,6 @@
 //! Defines a Solidity stack trace, and its text.
 
-use crate::{Cause, outline::Source};
+use crate::{Cause, check::Check, outline::Source};
 use alloy::primitives::{Address, Bytes};
 use std::fmt;
 
@@ -22,6 +22,9 @@ pub struct StackTrace {
     pub data: Bytes,
     /// The frames, the innermost first.
     pub frames: Vec<StackFrame>,
+    /// The values that decided the failure, if they were asked for.
+    #[doc(hidden)]
+    pub check: Option<Check>,
 }
 
 /// A function call in a stack trace.
@@ -77,6 +80,15 @@ impl StackTrace {
     /// Returns the cause as text, truncated if it is long.
     pub fn message(&self) -> String {
         truncated(self.cause.to_string())
+    }
+
+    /// Returns the lines of its check, which follow its own text in a terminal.
+    #[doc(hidden)]
+    pub fn check_text(&self) -> String {
+        self.check
+            .as_ref()
+            .map(Check::to_string)
+            .unwrap_or_default()
     }
 
     /// Returns the whole text, with another description of the cause.

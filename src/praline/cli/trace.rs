@@ -14,20 +14,25 @@ pub(super) fn run(flags: &TraceFlags, printer: &Printer) -> Result<(), CliError>
     start::block_on(async {
         let ask = |method| call::<Value>(&flags.node.url, method, json!([flags.hash]));
         let mut tree = ask("debug_callTree").await?;
+        printer.json(&tree);
+        // The failed check follows the stack trace here, so the tree leaves it out.
+        let failure = tree.get_mut("stackTrace").map(Value::take);
         let json = tree.to_string();
         printer.text(
             praline_rpc::tree_text(json.as_bytes(), width(), flags.libraries).unwrap_or(json),
         );
-        printer.json(&tree);
         if tree["rows"][0]["failed"] == true {
-            let failure = match tree["stackTrace"].take() {
-                Value::Null => ask("debug_stackTrace").await?,
-                failure => failure,
+            let failure = match failure {
+                Some(failure) => failure,
+                None => ask("debug_stackTrace").await?,
             };
             printer.text(format!(
                 "\n{}",
                 failure["text"].as_str().unwrap_or_default()
             ));
+            if let Some(check) = failure["check"]["text"].as_str() {
+                printer.text(check.to_owned());
+            }
         }
         Ok::<_, RequestError>(())
     })

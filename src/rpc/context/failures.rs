@@ -1,15 +1,17 @@
 //! Finds out why a call or a transaction failed by executing it again, so successful executions pay no overhead.
 
 use super::{
+    Context,
     call::Call,
     execution::{at, call_gas},
     host::random,
     meter,
     report::{
         kept_failures::{FailedCall, FailureId, KeptContext},
-        narration::{debug_link, explanation},
+        narration::{debug_link, explanation, local_view, names_in},
     },
     traces::{find_transaction, run_traced, with_block},
+    writers::{Start, Writers, version_at},
 };
 use crate::protocol::error::RpcError;
 use alloy::{eips::BlockId, primitives::B256};
@@ -18,25 +20,54 @@ use praline_chain::{
     command::Write,
     evm::{
         bundle::Failures,
-        trace::{self, TracedCall, failed_run},
+        trace::{
+            self, TracedCall,
+            failed_run::{self, Detail},
+        },
     },
     view::View,
 };
-use praline_solidity::{Cause, StackTrace, explain};
+use praline_solidity::{Cause, Project, StackTrace, explain};
 use std::sync::Arc;
+
+/// Whether a failed check is explained. The constant keeps that code out of the node for tabs.
+const HAS_VALUES: bool = cfg!(feature = "server");
+
+fn detail(with_values: bool) -> Detail {
+    if HAS_VALUES && with_values {
+        Detail::Values
+    } else {
+        Detail::Path
+    }
+}
 
 /// Returns the stack trace of a mined transaction, or `None` if it succeeded.
 pub(crate) async fn of_transaction(
     call: &Call,
     hash: B256,
+    with_values: bool,
 ) -> Result<Option<StackTrace>, RpcError> {
-    let lookup = call.lookup();
+    let (lookup, own) = (call.lookup(), Arc::clone(&call.context));
     run_traced(call, None, move |view, limits, _| {
         let (record, index) = find_transaction(view, hash, limits)?;
         let frame = with_block(view, &record, |block| {
-            Ok(failed_run::of_transaction(block, index, limits)?)
+            Ok(failed_run::of_transaction_with(
+                detail(with_values),
+                block,
+                index,
+                limits,
+            )?)
         })?;
-        Ok(frame.map(|frame| explain(&frame, &lookup.project(view))))
+        let Some(frame) = frame else { return Ok(None) };
+        let writers = Writers::new(view, limits, Start::Transaction(&record, index));
+        trace_of(
+            &own,
+            &frame,
+            &lookup.project(view),
+            Some(record.hash),
+            writers,
+        )
+        .map(Some)
     })
     .await
 }
@@ -46,18 +77,44 @@ pub(crate) async fn of_call(
     call: &Call,
     traced: Arc<TracedCall>,
     id: BlockId,
+    with_values: bool,
 ) -> Result<Option<(StackTrace, KeptContext)>, RpcError> {
-    let lookup = call.lookup();
+    let (lookup, own) = (call.lookup(), Arc::clone(&call.context));
     let call_gas = call_gas(call, traced.request.gas);
     run_traced(call, None, move |view, limits, _| {
-        let (frame, kept) = at(view, id, call_gas, |context| {
-            Ok(KeptContext::record(view, context, |context| {
-                failed_run::of_call(context, &traced, limits)
-            }))
-        })?;
-        Ok(frame?.map(|frame| (explain(&frame, &lookup.project(view)), kept)))
+        at(view, id, call_gas, |context| {
+            let version = version_at(view, id);
+            let (frame, kept) = KeptContext::record(view, version, context, |context| {
+                failed_run::of_call_with(detail(with_values), context, &traced, limits)
+            });
+            let Some(frame) = frame? else { return Ok(None) };
+            let writers = Writers::new(view, limits, Start::Call(&traced, version));
+            let is_older = with_values && version != Some(view.chain().version());
+            let block = is_older.then(|| Some(view.block(id).ok()??.hash)).flatten();
+            Ok(Some((
+                trace_of(&own, &frame, &lookup.project(view), block, writers)?,
+                kept,
+            )))
+        })
     })
     .await
+}
+
+/// Returns the stack trace of a frame, with its values if they were recorded. Their names are those
+/// after a block, and come from the local state, so that a fork fetches nothing for them.
+fn trace_of(
+    context: &Context,
+    frame: &failed_run::Frame,
+    project: &Project,
+    block: Option<B256>,
+    writers: Writers<'_>,
+) -> Result<StackTrace, RpcError> {
+    if !HAS_VALUES || frame.operations.is_none() {
+        return Ok(explain(frame, project));
+    }
+    names_in(context, &local_view(context), project, block, |names| {
+        Ok(writers.explain(frame, project, names))
+    })
 }
 
 /// Measures a call that failed with `error`, and prints and keeps its stack trace, if the node has artifacts. Returns
@@ -80,8 +137,9 @@ pub(crate) async fn report_call(
     }
 }
 
-/// Reports the failed calls of a sequence, whose request as a whole succeeds.
-pub(crate) async fn report_sequence(call: &Call, failures: Failures, id: BlockId) {
+/// Reports the `console.log` and the failed calls of a sequence, whose request as a whole succeeds.
+pub(crate) async fn report_sequence(call: &Call, mut failures: Failures, id: BlockId) {
+    call.printer().print_console(&failures.take_console_lines());
     for (traced, data) in failures.calls {
         let reported = report_failure(call, Arc::new(traced), id, &data).await;
         if let (Some(narrator), Some((_, Some(text)))) = (&call.printer().narrator, reported) {
@@ -99,7 +157,14 @@ async fn report_failure(
 ) -> Option<(StackTrace, Option<String>)> {
     meter::count_call(call, &traced, id, true).await;
     // The chain may have changed between the two runs.
-    let found = of_call(call, Arc::clone(&traced), id).await.ok()?;
+    let found = of_call(
+        call,
+        Arc::clone(&traced),
+        id,
+        call.printer().prints_failures(),
+    )
+    .await
+    .ok()?;
     let (trace, context) = found.filter(|(trace, _)| trace.data[..] == *data)?;
     let failed = Arc::new(FailedCall {
         method: call.method,
@@ -107,6 +172,8 @@ async fn report_failure(
         at_ms: call.backend.now_ms(),
         call: Arc::clone(&traced),
         context,
+        archive: Arc::downgrade(call.backend.archive()),
+        check: trace.check.clone(),
     });
     // A node in a tab builds no call trees.
     let kept = random(&*call.node.host)

@@ -8,6 +8,7 @@ use crate::{
     outline::Source,
     printable,
     realign::{Fit, fit},
+    storage::Layout,
 };
 use alloy::primitives::{B256, hex, keccak256};
 use parking_lot::Mutex;
@@ -40,6 +41,9 @@ pub struct Compiled {
 #[derive(Default)]
 struct Details {
     storage_layout: Value,
+    layout: OnceLock<Layout>,
+    /// The compiler's settings from the metadata, or `null`.
+    settings: Value,
     /// The source maps of the code and of the init code, and how they fit.
     maps: [Option<String>; 2],
     fits: [OnceLock<Fit>; 2],
@@ -165,7 +169,9 @@ impl Compiled {
     pub(super) fn loaded(&self) -> Option<(impl Iterator<Item = &Arc<Source>>, usize)> {
         let (details, derived) = (self.details.get()?, self.derived.get());
         let maps = details.maps.iter().flatten();
-        let bytes = maps.map(String::len).sum::<usize>() + derived.map_or(0, Derived::bytes);
+        let bytes = maps.map(String::len).sum::<usize>()
+            + derived.map_or(0, Derived::bytes)
+            + details.layout.get().map_or(0, Layout::bytes);
         let sources = details
             .sources
             .values()
@@ -210,6 +216,36 @@ impl Compiled {
     /// Returns the storage layout as the compiler wrote it, or `null`.
     pub fn storage_layout(&self) -> &Value {
         &self.details().storage_layout
+    }
+
+    /// Returns the layout of its storage, completed or derived from the sources.
+    #[doc(hidden)]
+    pub fn layout(&self) -> &Layout {
+        let derive = || self.derived().layout(self.storage_layout());
+        self.details().layout.get_or_init(derive)
+    }
+
+    /// Returns whether it was compiled with `viaIR`, if its metadata or its compiler's age tells.
+    pub(crate) fn is_from_ir(&self) -> Option<bool> {
+        let settings = &self.details().settings;
+        if settings.is_object() {
+            return Some(settings["viaIR"] == true);
+        }
+        let code = self.template(false);
+        let mut trailer = code[code.len().saturating_sub(80)..].windows(7);
+        trailer
+            .any(|bytes| {
+                matches!(
+                    bytes,
+                    [b's', b'o', b'l', b'c', 0x43, 0, ..8] | [_, 0x65, b'b', b'z', b'z', b'r', _]
+                )
+            })
+            .then_some(false)
+    }
+
+    /// Returns whether its inline assembly was optimized, which can be so without the optimizer.
+    pub(crate) fn has_optimized_assembly(&self) -> bool {
+        self.details().settings["optimizer"]["details"]["yul"] == true
     }
 
     pub(super) fn is_complete(&self) -> bool {
@@ -268,6 +304,13 @@ impl Compiled {
             let sources = sources.collect();
             Details {
                 sources,
+                layout: OnceLock::new(),
+                settings: bundle
+                    .record
+                    .metadata
+                    .as_deref()
+                    .and_then(settings_in)
+                    .unwrap_or_default(),
                 storage_layout: bundle.record.storage_layout,
                 maps: [bundle.record.deployed_source_map, bundle.record.source_map],
                 fits: Default::default(),
@@ -276,6 +319,11 @@ impl Compiled {
             }
         })
     }
+}
+
+fn settings_in(metadata: &str) -> Option<Value> {
+    let fields: BTreeMap<&str, &RawValue> = serde_json::from_str(metadata).ok()?;
+    Some(value(fields.get("settings")?))
 }
 
 /// Returns the outline of a source, which all contracts that import it share.

@@ -97,7 +97,10 @@ impl<'c, 'a> Reader<'c, 'a> {
         if let Some((from, target)) = jump {
             self.follow_jump(from, target, rows);
         }
-        if let Some(span) = span.filter(|span| self.entry == Some(&span.function.name)) {
+        let has_own_row = |span: &Span<'_>| code.is_plain && code.program.is_base_constructor(span);
+        if let Some(span) =
+            span.filter(|span| self.entry == Some(&span.function.name) && !has_own_row(span))
+        {
             rows.name_frame(place, span);
         }
         while let Some((_, function, run)) = self.judged.runs.pop_if(|(begun, ..)| *begun <= now) {
@@ -121,19 +124,24 @@ impl<'c, 'a> Reader<'c, 'a> {
         rows.inferred_site = span
             .filter(|span| step.opcode >= LOG0 && own.is_none() && span.text().ends_with(')'))
             .and_then(|span| self.only_mention(rows, place.node, span));
-        let is_followed = code.no_locals.is_none() && self.judged.cut.is_none_or(|cut| now < cut);
-        let followed = span.filter(|_| is_followed);
+        let followed = span.filter(|_| code.no_locals.is_none());
+        let is_listed = !self.judged.gap.contains(&now);
         if let Some((span, Activation { locals, .. })) = followed.zip(self.activations.last_mut()) {
             match jump {
                 Some((from, _)) if code.program.is_call(from) && span.is_whole() => {
                     locals.enter(code, span, self.stack.words.len());
                 }
                 Some(_) => {}
-                None => rows.assign(
-                    place,
-                    (now.0, now.1.saturating_sub(1)),
-                    locals.before(code, span, &self.stack.words, &self.memory),
-                ),
+                None => {
+                    let (earlier, stack) = ((now.0, now.1.saturating_sub(1)), &self.stack.words);
+                    rows.assign(
+                        place,
+                        earlier,
+                        locals.ended_change(span, stack, &self.memory),
+                    );
+                    let memory = is_listed.then_some(&self.memory);
+                    rows.assign(place, earlier, locals.before(code, span, stack, memory));
+                }
             }
         }
         self.execute(step, count, place, rows);
@@ -141,10 +149,11 @@ impl<'c, 'a> Reader<'c, 'a> {
             && let Some((span, Activation { locals, .. })) =
                 followed.zip(self.activations.last_mut())
         {
+            let memory = is_listed.then_some(&self.memory);
             rows.assign(
                 place,
                 now,
-                locals.after(code, (step.opcode, span), &self.stack.words, &self.memory),
+                locals.after(code, (step.opcode, span), &self.stack.words, memory),
             );
         }
         place
@@ -269,12 +278,15 @@ pub(super) fn add<'a>(
             code.contract,
             frame,
             &rows.inner_frames(index),
-            rows.detail_room,
+            // Most of the room is left to the assignments in those rounds.
+            rows.detail_room / 4,
         );
-        rows.is_truncated |= judged.cut.is_some();
+        rows.is_truncated |= !judged.gap.is_empty();
         Reader::new(code, begun, judged, value_room)
     });
     let (mut place, mut effects) = (home, recorded.effects.iter().peekable());
+    let mut reads = recorded.reads.iter().peekable();
+    rows.is_truncated |= recorded.lacks_reads;
     for (step, count) in costs.steps(index).zip(1..) {
         if let Some(reader) = &mut reader {
             place = reader.advance(&step, count, rows);
@@ -282,6 +294,9 @@ pub(super) fn add<'a>(
         rows.charge(place, step.gas);
         while let Some((_, effect)) = effects.next_if(|(begun, _)| *begun <= count) {
             rows.add(place, Subject::Effect(effect, frame.address));
+        }
+        if let Some((_, slot, word)) = reads.next_if(|(begun, ..)| *begun <= count) {
+            rows.add_read(place, (recorded.account, *slot, *word));
         }
         rows.add_frame_at(place, index, step.position);
     }

@@ -5,7 +5,6 @@ use super::{
     Doubt,
     locals::Body,
     signature::{FunctionText, Signature, width},
-    types::NamedTypes,
 };
 use crate::{
     artifacts::Compiled,
@@ -14,6 +13,7 @@ use crate::{
     outline::Function,
     profile::program::{Program, is_modifier},
     syntax::tokens,
+    types::NamedTypes,
 };
 use praline_chain::evm::trace::paths::Frame;
 use std::{
@@ -34,6 +34,7 @@ pub(super) struct KnownCode<'a> {
     pub(super) types: NamedTypes<'a>,
     /// Whether it was built with neither the optimizer nor `viaIR`.
     pub(super) is_plain: bool,
+    pub(super) has_optimized_assembly: bool,
     /// What the user has to change to see local variables.
     pub(super) no_locals: Option<&'static str>,
     /// The functions that have any instruction.
@@ -52,7 +53,10 @@ impl<'a> KnownCode<'a> {
         let is_creation = frame.address.is_none();
         let program = Program::new(contract, &frame.code, is_creation)?;
         let (map, sources) = contract.source_map(is_creation)?;
-        let (mut entered, mut knows_order) = (HashSet::new(), program.map.is_from_ir);
+        let (mut entered, mut knows_order) = (
+            HashSet::new(),
+            program.map.is_from_ir || contract.is_from_ir().is_some(),
+        );
         let mut present = HashSet::new();
         for instruction in mapped(&frame.code, map) {
             let span = program.map.span(instruction.pc);
@@ -84,6 +88,7 @@ impl<'a> KnownCode<'a> {
         };
         Some(Self {
             is_plain,
+            has_optimized_assembly: contract.has_optimized_assembly(),
             no_locals,
             present,
             bodies: RefCell::default(),

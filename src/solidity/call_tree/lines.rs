@@ -1,10 +1,11 @@
 //! Finishes a tree: keeps the lines and names that coverage confirms, and numbers the lines.
 
 use super::{
-    Assignment, CallTree, Code, Round, Row, Subject,
+    Assignment, CallTree, Code, Read, Round, Row, Subject,
     rows::{Details, Node, Origin, Rows},
 };
 use crate::{
+    Compiled,
     code_map::Span,
     coverage::runs::{LoopRound, Moment, statement_around},
     outline::Source,
@@ -42,8 +43,16 @@ impl<'r, 'a> Execution<'r, 'a> {
         run.map_or(&[], |run| &run.rounds)
     }
 
-    /// Returns the innermost round in which an offset has run.
+    /// Returns the innermost round in which an offset has run, unless the limit has left it out.
     fn round_at(&self, now: Moment, offset: usize) -> Option<usize> {
+        self.details?
+            .run
+            .as_ref()
+            .filter(|run| !run.gap.contains(&now))?;
+        self.last_round_around(now, offset)
+    }
+
+    fn last_round_around(&self, now: Moment, offset: usize) -> Option<usize> {
         let begun = &self.rounds()[..self.rounds().partition_point(|round| round.begun <= now)];
         begun
             .iter()
@@ -77,13 +86,14 @@ impl<'r, 'a> Execution<'r, 'a> {
             return Some(range.start + syntax.tokens[only].0);
         }
         let span = self.confirmed(child.site.as_ref().map(|(_, span)| span))?;
-        (self.origin.is_plain || can_cause(span, &child.subject)).then_some(span.bytes.start)
+        (self.origin.is_plain || can_cause(span, &child.subject, self.origin.contract))
+            .then_some(span.bytes.start)
     }
 }
 
 /// Returns whether the text of an expression fits a row. An optimizer gives the instructions that
 /// it moves or makes the span of any neighbour.
-fn can_cause(span: &Span<'_>, subject: &Subject<'_>) -> bool {
+fn can_cause(span: &Span<'_>, subject: &Subject<'_>, contract: &Compiled) -> bool {
     let text = span.text();
     let has_word = |words: &[&str]| tokens(text).any(|(_, word)| words.contains(&word));
     match subject {
@@ -92,6 +102,9 @@ fn can_cause(span: &Span<'_>, subject: &Subject<'_>) -> bool {
             has_word(&["=", "delete", "push", "pop", "sstore"])
                 || text.contains("++")
                 || text.contains("--")
+        }
+        Subject::Effect(Effect::Log(log), _) if let Some(name) = contract.abi.event_name(log) => {
+            text.ends_with(')') && has_word(&[name, "log1", "log2", "log3", "log4"])
         }
         Subject::Call(..) | Subject::Effect(..) => text.ends_with(')'),
     }
@@ -151,6 +164,11 @@ pub(super) fn into_tree(mut rows: Rows<'_>) -> CallTree<'_> {
             )
         }));
         listed.push(Row {
+            places: match &subject {
+                Subject::Effect(Effect::Write { slot, .. }, _) => rows.places_at(index, *slot),
+                _ => Vec::new(),
+            },
+            reads: reads_of(&rows, index),
             depth,
             subject,
             gas: node.gas,
@@ -176,9 +194,25 @@ pub(super) fn into_tree(mut rows: Rows<'_>) -> CallTree<'_> {
             .collect(),
         dependencies: files.0.iter().map(|file| file.is_dependency).collect(),
         is_truncated: rows.is_truncated,
+        knows_sources: false,
         enums: BTreeMap::new(),
         preimages: rows.preimages,
     }
+}
+
+fn reads_of<'a>(rows: &Rows<'a>, row: usize) -> Vec<Read<'a>> {
+    let mut known = BTreeSet::new();
+    let reads = rows.nodes[row]
+        .reads
+        .iter()
+        .filter(|read| known.insert(**read));
+    let named = reads.map(|&(address, slot, word)| Read {
+        address,
+        slot,
+        word,
+        places: rows.places_at(row, slot),
+    });
+    named.collect()
 }
 
 /// Returns the offset at which a failed row has stopped.
@@ -267,7 +301,8 @@ impl<'a> Files<'a> {
         let rounds = own.rounds().iter().map(|round| Round {
             lines: [round.statement, round.bytes.end].map(|offset| file.line(offset)),
             statement: round.statement,
-            parent: own.round_at(round.begun, round.statement),
+            number: round.number,
+            parent: own.last_round_around(round.begun, round.statement),
             executed: file.lines(&round.statements),
         });
         Code {

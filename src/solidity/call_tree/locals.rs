@@ -9,12 +9,12 @@ use super::{
     memory::Memory,
     signature::{FunctionText, Location, Variable, slots, width},
     stack::{SWAP1, SWAP16, Word},
-    types::elementary,
 };
 use crate::{
     code_map::Span,
     outline::Function,
     syntax::{Tokens, tokens},
+    types::elementary,
 };
 use std::{ops::Range, rc::Rc};
 
@@ -35,6 +35,8 @@ pub(super) struct Declaration<'a> {
 pub(super) struct Body<'a> {
     start: usize,
     declarations: Vec<Rc<Declaration<'a>>>,
+    /// The bytes of its blocks of assembly.
+    assembly: Vec<Range<usize>>,
 }
 
 impl<'a> Body<'a> {
@@ -53,10 +55,25 @@ impl<'a> Body<'a> {
                 variables,
             }))
         });
+        let assembly = syntax
+            .all()
+            .filter(|at| syntax.word(*at) == "assembly")
+            .map(|at| {
+                let bytes =
+                    syntax.bytes(&(at..syntax.skip(syntax.find(at..syntax.all().end, &["{"]))));
+                offset + bytes.start..offset + bytes.end
+            });
         Self {
+            assembly: assembly.collect(),
             start: offset + syntax.bytes(&(0..text.body)).end,
             declarations: declarations.collect(),
         }
+    }
+
+    fn is_in_assembly(&self, bytes: &Range<usize>) -> bool {
+        self.assembly
+            .iter()
+            .any(|block| block.contains(&bytes.start))
     }
 
     fn declaration_at(&self, bytes: &Range<usize>) -> Option<&Rc<Declaration<'a>>> {
@@ -152,6 +169,8 @@ pub(super) struct Locals<'a> {
     in_header: usize,
     /// The declaration that runs, with the height of the stack before it.
     declaring: Option<(Span<'a>, Rc<Declaration<'a>>, usize)>,
+    /// The expression that is changing items in memory, which takes many writes for a struct.
+    changing: Option<Span<'a>>,
 }
 
 impl<'a> Locals<'a> {
@@ -177,15 +196,19 @@ impl<'a> Locals<'a> {
     }
 
     /// Looks at an instruction before it runs, and returns the declaration that has just ended.
+    /// Without `memory`, this and [`Self::after`] only keep track of the variables.
     pub(super) fn before(
         &mut self,
         code: &KnownCode<'a>,
         span: &Span<'a>,
         stack: &[Word],
-        memory: &Memory<'_>,
+        memory: Option<&Memory<'_>>,
     ) -> Option<Assigned<'a>> {
         let body = code.body(span);
-        let running = body.declaration_at(&span.bytes);
+        // Optimized assembly reuses the places of its variables.
+        let running = body
+            .declaration_at(&span.bytes)
+            .filter(|_| !(code.has_optimized_assembly && body.is_in_assembly(&span.bytes)));
         let ended = self.declaring.take_if(|(_, declaration, _)| {
             running.is_none_or(|running| !Rc::ptr_eq(running, declaration))
         });
@@ -204,7 +227,30 @@ impl<'a> Locals<'a> {
             .get(place..)
             .filter(|words| words.len() == width(&declaration.variables))?;
         self.declare(&span, &declaration.variables, place);
-        Some((span, slots(&declaration.variables, words, memory)))
+        Some((span, slots(&declaration.variables, words, memory?)))
+    }
+
+    /// Returns the variables whose items an expression has changed, once an instruction has left
+    /// it.
+    pub(super) fn ended_change(
+        &mut self,
+        span: &Span<'a>,
+        stack: &[Word],
+        memory: &Memory<'_>,
+    ) -> Option<Assigned<'a>> {
+        let change = self.changing.take_if(|change| !change.contains(span))?;
+        let slots = changed_names(change.text()).into_iter().filter_map(|name| {
+            let live = self
+                .live
+                .iter()
+                .rfind(|live| change.is_in(live.function) && live.variable.name == name)?;
+            let words = stack
+                .get(live.place..)
+                .filter(|_| live.variable.location() == Some(Location::Memory));
+            Some(live.variable.slot(words?, memory))
+        });
+        let slots = slots.collect();
+        Some((change, slots))
     }
 
     /// Looks at an instruction after it has run, and returns what it has assigned.
@@ -213,11 +259,12 @@ impl<'a> Locals<'a> {
         code: &KnownCode<'a>,
         (opcode, span): (u8, &Span<'a>),
         stack: &[Word],
-        memory: &Memory<'_>,
+        memory: Option<&Memory<'_>>,
     ) -> Option<Assigned<'a>> {
         while self.live.len() > self.in_header
             && self.live.pop_if(|live| live.place >= stack.len()).is_some()
         {}
+        let memory = memory?;
         let mut live = self
             .live
             .iter()
@@ -227,6 +274,9 @@ impl<'a> Locals<'a> {
         let target = match opcode {
             // The end of a function or a block moves words without assigning them.
             _ if text.ends_with('}') => return None,
+            _ if code.has_optimized_assembly && code.body(span).is_in_assembly(&span.bytes) => {
+                return None;
+            }
             SWAP1..=SWAP16 => {
                 let place = stack.len().checked_sub(usize::from(opcode - SWAP1) + 2)?;
                 let target = live.find(|live| live.place == place)?;
@@ -238,10 +288,11 @@ impl<'a> Locals<'a> {
                     .any(|word| word == target.variable.name);
                 (is_complete && is_named).then_some(target)?
             }
-            MSTORE | MSTORE8 if changes_first_name(text) => {
-                let name = words().find(|word| !["delete", "+", "-"].contains(word))?;
-                live.find(|live| live.variable.name == name)
-                    .filter(|live| live.variable.location() == Some(Location::Memory))?
+            MSTORE | MSTORE8
+                if span.bytes.start >= code.body(span).start && !changed_names(text).is_empty() =>
+            {
+                self.changing = Some(span.clone());
+                return None;
             }
             _ => return None,
         };
@@ -250,6 +301,23 @@ impl<'a> Locals<'a> {
             .filter(|_| span.bytes.start >= code.body(span).start)?;
         Some((span.clone(), vec![target.variable.slot(words, memory)]))
     }
+}
+
+/// Returns the variables whose fields or items an expression changes, also as parts of a tuple.
+fn changed_names(text: &str) -> Vec<&str> {
+    let syntax = crate::syntax::Syntax::new(text);
+    let sign = syntax.skip(0);
+    if syntax.word(0) == "(" && syntax.word(sign) == "=" && syntax.word(sign + 1) != "=" {
+        let items = syntax.items(syntax.inside(0)).into_iter();
+        let parts = items.filter(|item| [".", "["].contains(&syntax.word(item.start + 1)));
+        let mut names: Vec<_> = parts.map(|item| syntax.word(item.start)).collect();
+        names.dedup();
+        return names;
+    }
+    let first = tokens(text)
+        .map(|(_, word)| word)
+        .find(|word| !["delete", "+", "-"].contains(word));
+    Vec::from_iter(first.filter(|_| changes_first_name(text)))
 }
 
 /// Returns whether an expression changes a field or an item of the variable with which it begins.

@@ -4,11 +4,13 @@ use super::{InternalCall, Slot, Subject, known_code::KnownCode, locals::Assigned
 use crate::{
     Compiled,
     code_map::Span,
-    coverage::runs::{Moment, Run},
+    coverage::runs::{Moment, Run, statement_around},
     outline::Function,
     profile::{program::is_modifier, tree::Place, walk::Functions},
+    storage,
+    syntax::CONSTRUCTOR,
 };
-use alloy::primitives::B256;
+use alloy::primitives::{Address, B256, U256};
 use praline_chain::evm::trace::{
     effects::FrameEffects,
     paths::{Frame, Position},
@@ -52,6 +54,10 @@ pub(super) struct Node<'a> {
     pub(super) function: Option<(Span<'a>, Origin<'a>)>,
     /// See [`KnownCode::twins`].
     pub(super) twins: Vec<(Span<'a>, bool)>,
+    /// For a call, the contract whose code runs.
+    contract: Option<&'a Compiled>,
+    /// The slots that it has read, each with its account and its word.
+    pub(super) reads: Vec<(Address, U256, U256)>,
     /// The row in which a modifier goes on after the function's body.
     sequel: Option<usize>,
     /// The gas since the body, which moves to that row if the modifier gets one.
@@ -72,6 +78,8 @@ impl<'a> Node<'a> {
             failed_inlined: None,
             function: None,
             twins: Vec::new(),
+            contract: None,
+            reads: Vec::new(),
             sequel: None,
             late_gas: 0,
         }
@@ -135,6 +143,19 @@ impl<'a> Functions<'a> for Rows<'a> {
             is_substitute: false,
         }
     }
+
+    fn enter_base_constructor(&mut self, home: Place, span: &Span<'a>) -> Option<Place> {
+        self.origin.filter(|origin| origin.is_plain)?;
+        // Its header runs before the constructors of its own bases.
+        statement_around(span)?;
+        let mut whole = span.clone();
+        whole.widen();
+        (self.site, self.inferred_site) = (None, None);
+        let place = self.enter_function(home, &whole);
+        // No jump enters it, so the stack does not show its arguments.
+        self.entered = None;
+        Some(place)
+    }
 }
 
 impl<'a> Rows<'a> {
@@ -184,6 +205,35 @@ impl<'a> Rows<'a> {
             frame,
             effects,
         ))
+    }
+
+    pub(super) fn set_contract(&mut self, frame: usize, contract: Option<&'a Compiled>) {
+        if let Some(Some(row)) = self.homes.get(frame) {
+            self.nodes[*row].contract = contract;
+        }
+    }
+
+    /// Returns the variables in a slot of the storage on which a row runs.
+    pub(super) fn places_at(&self, row: usize, slot: U256) -> Vec<storage::Place<'a>> {
+        let mut contracts = Vec::new();
+        for row in
+            std::iter::successors(Some(row), |row| (*row > 0).then(|| self.nodes[*row].parent))
+        {
+            contracts.extend(self.nodes[row].contract);
+            if matches!(self.nodes[row].subject, Subject::Call(frame, _) if !frame.is_delegated) {
+                break;
+            }
+        }
+        storage::Place::all_at(
+            slot,
+            contracts.into_iter().map(Compiled::layout),
+            &self.preimages,
+        )
+    }
+
+    pub(super) fn add_read(&mut self, place: Place, read: (Address, U256, U256)) {
+        let row = self.current(self.certain(place));
+        self.nodes[row].reads.push(read);
     }
 
     pub(super) fn take_entered(&mut self) -> Option<(usize, Span<'a>)> {
@@ -301,11 +351,12 @@ impl<'a> Rows<'a> {
     }
 
     /// Returns the key of what a function or a modifier does in a row. A modifier may have two
-    /// rows, or get its row late, so it uses that of its function.
+    /// rows, or get its row late, so it uses that of its function. So does a base constructor.
     pub(super) fn details_key(&self, row: usize, function: &Span<'a>) -> (usize, *const Function) {
         let node = &self.nodes[row];
+        let is_inline = matches!(&node.subject, Subject::Function(call) if call.is_modifier || call.name == CONSTRUCTOR);
         (
-            if node.is_modifier() { node.parent } else { row },
+            if is_inline { node.parent } else { row },
             ptr::from_ref(function.function),
         )
     }
@@ -333,7 +384,12 @@ impl<'a> Rows<'a> {
             .entry(self.details_key(place.node, &span))
             .or_default();
         for slot in slots.into_iter().filter(|slot| slot.param.is_some()) {
-            self.is_truncated |= self.detail_room == 0;
+            if self.detail_room == 0 {
+                // The last values explain a failure, so those in the middle make room.
+                let third = details.assignments.len() / 3;
+                details.assignments.drain(third..2 * third);
+                (self.detail_room, self.is_truncated) = (third, true);
+            }
             if let Some(room) = self.detail_room.checked_sub(1) {
                 self.detail_room = room;
                 details.assignments.push(((now, span.clone()), slot));

@@ -4,11 +4,11 @@ use super::{
     Doubt, Slot,
     memory::{Memory, value_of},
     stack::Word,
-    types::{NamedTypes, elementary},
 };
 use crate::{
     code_map::Span,
     syntax::{Syntax, Tokens},
+    types::{NamedTypes, elementary},
 };
 use alloy::{
     dyn_abi::{DynSolType, Specifier as _},

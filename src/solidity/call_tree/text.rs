@@ -1,8 +1,8 @@
 //! Describes the rows of a call tree for a terminal.
 
-use super::{CallTree, InternalCall, Slot, Subject};
-use crate::{Cause, Narrative, values::Notation};
-use alloy::primitives::{Address, U256};
+use super::{CallTree, InternalCall, Row, Slot, Subject};
+use crate::{Cause, Narrative, storage::Place, values::Notation};
+use alloy::primitives::{Address, Bytes, U256};
 use alloy_json_abi::Param;
 use praline_chain::evm::trace::{
     console::line_of_call,
@@ -11,11 +11,6 @@ use praline_chain::evm::trace::{
     tree::TreeNames as _,
 };
 use std::collections::{BTreeMap, BTreeSet};
-
-/// Writes a word in hex, because its type is not known here: it may hold a negative number, or several values.
-fn word_text(word: U256) -> String {
-    format!("{word:#x}")
-}
 
 impl<'a> Narrative<'a> {
     /// Names the enums of a tree, and tells its instances of one contract apart.
@@ -55,11 +50,11 @@ impl<'a> Narrative<'a> {
 
     /// Describes a row in one line.
     #[doc(hidden)]
-    pub fn row(&self, subject: &Subject<'_>) -> String {
-        crate::printable(&match subject {
+    pub fn row(&self, row: &Row<'_>) -> String {
+        crate::printable(&match &row.subject {
             Subject::Call(frame, effects) => self.frame_text(frame, effects),
             Subject::Function(call) => self.function_text(call),
-            Subject::Effect(effect, code) => self.effect_text(effect, *code),
+            Subject::Effect(effect, code) => self.effect_text(effect, *code, &row.places),
         })
     }
 
@@ -76,12 +71,7 @@ impl<'a> Narrative<'a> {
         let kind = if frame.is_delegated { "delegate " } else { "" };
         let end = match &effects.error {
             Some(error) if effects.output.is_empty() => Some(error.clone()),
-            Some(_) => Some(match self.decoder.failure(frame.address, &effects.output) {
-                Cause::CustomError { name, arguments } => {
-                    format!("reverted with {name}({})", self.list(&arguments))
-                }
-                cause => cause.to_string(),
-            }),
+            Some(_) => Some(self.revert_text(frame.address, &effects.output)),
             None => match frame.address {
                 None => frame.created.map(|address| address.to_string()),
                 Some(to) => match self
@@ -103,7 +93,16 @@ impl<'a> Narrative<'a> {
         )
     }
 
-    fn value_text(&self, kind: &str, value: &crate::Value) -> String {
+    pub(crate) fn revert_text(&self, contract: Option<Address>, data: &Bytes) -> String {
+        match self.decoder.failure(contract, data) {
+            Cause::CustomError { name, arguments } => {
+                format!("reverted with {name}({})", self.list(&arguments))
+            }
+            cause => cause.to_string(),
+        }
+    }
+
+    pub(crate) fn value_text(&self, kind: &str, value: &crate::Value) -> String {
         Notation::Brief(&|address| self.address(address)).value(kind, &[], value)
     }
 
@@ -137,13 +136,14 @@ impl<'a> Narrative<'a> {
                 .map(qualified)
                 .collect::<Vec<_>>()
                 .join(" or "),
+            _ if call.name == crate::syntax::CONSTRUCTOR => name,
             (true, _) => format!("modifier {name}"),
             (false, true) => format!("{name}({arguments})"),
             (false, false) => format!("{name}({arguments}) → {results}"),
         }
     }
 
-    fn effect_text(&self, effect: &Effect, code: Option<Address>) -> String {
+    fn effect_text(&self, effect: &Effect, code: Option<Address>, places: &[Place<'_>]) -> String {
         match effect {
             Effect::Write {
                 slot,
@@ -151,12 +151,32 @@ impl<'a> Narrative<'a> {
                 after,
                 ..
             } => {
-                format!(
-                    "write slot {}: {} → {}",
-                    word_text(*slot),
-                    before.map_or_else(|| "?".to_owned(), word_text),
-                    word_text(*after)
-                )
+                let changed = before.map_or(U256::MAX, |before| before ^ after);
+                let shown = places
+                    .iter()
+                    .filter(|place| places.len() == 1 || !(place.mask() & changed).is_zero());
+                let texts: Vec<_> = shown
+                    .map(|place| {
+                        let before = before
+                            .map_or_else(|| "?".to_owned(), |word| self.place_value(place, word));
+                        format!(
+                            "{}: {before} → {}",
+                            self.place_name(place),
+                            self.place_value(place, *after)
+                        )
+                    })
+                    .collect();
+                let named = places
+                    .iter()
+                    .fold(U256::ZERO, |mask, place| mask | place.mask());
+                match before {
+                    // Assembly can change bits that belong to no variable.
+                    Some(before) if changed & named != changed => {
+                        format!("write slot {slot:#x}: {before:#x} → {after:#x}")
+                    }
+                    _ if texts.is_empty() => format!("write slot {slot:#x}, unchanged"),
+                    _ => format!("write {}", texts.join(", ")),
+                }
             }
             Effect::Log(log) => match self
                 .event(log.address, log)

@@ -46,6 +46,7 @@ use crate::{
     code_map::CodeMap,
     outline::Source,
     scope::{DEPENDENCIES, group},
+    storage::Layout,
 };
 use alloy::{
     primitives::{B256, keccak256},
@@ -186,6 +187,19 @@ impl Derived {
         !self.files.is_empty() && self.files.iter().map(hash).eq(other.files.iter().map(hash))
     }
 
+    /// Returns the layout of its storage. An edited source may have declared a base or a type, so
+    /// then only the compiler's own layout counts.
+    pub(crate) fn layout(&self, compiled: &serde_json::Value) -> Layout {
+        let own = self.own.filter(|_| self.edited.is_empty());
+        let own = own.map(|own| &*self.files[own].source);
+        Layout::new(
+            &self.name,
+            own,
+            self.sources().map(AsRef::as_ref).collect(),
+            compiled,
+        )
+    }
+
     /// Returns the path of the contract's source from the project's root.
     pub(crate) fn path(&self) -> Option<&str> {
         Some(&self.files[self.own?].path)
@@ -236,7 +250,15 @@ fn marked(contract: &Compiled, is_creation: bool) -> Option<(&Program, &Marks)> 
     let marks = derived.marks[usize::from(is_creation)].get_or_init(|| {
         let (map, sources) = contract.source_map(is_creation)?;
         let code = contract.template(is_creation);
-        let guess = || Build::of_code(code, map, CodeMap::new(code, map, sources).is_from_ir);
+        let guess = || {
+            Build::of_code(
+                code,
+                map,
+                CodeMap::new(code, map, sources)
+                    .built_as(Some(contract))
+                    .is_from_ir,
+            )
+        };
         let build = derived.build.unwrap_or_else(guess);
         Some(Marks::new(
             (code, map),

@@ -6,7 +6,7 @@ use crate::{
     values::{Argument, Notation, Value},
 };
 use alloy::primitives::{
-    Address, Bytes, LogData, U256, hex,
+    Address, Bytes, I256, LogData, U256, hex,
     utils::{format_ether, format_units},
 };
 use alloy_json_abi::{InternalType, Param};
@@ -136,6 +136,42 @@ impl<'a> Narrative<'a> {
         );
         let shown = Notation::Labelled(&|address| self.name(address)).list(&arguments);
         trace.text_with(format!("reverted with {name}({shown})"))
+    }
+
+    /// Names a transaction without its arguments: `Router.route`.
+    pub(crate) fn action(&self, to: Option<Address>, input: &[u8]) -> String {
+        match (self.decoder.creation(to, input), to) {
+            (None, Some(to)) => match self.decoder.call(to, &input[..input.len().min(4)], None) {
+                Some(Decoded { name, .. }) => format!("{}.{name}", self.address(to)),
+                None => format!("a transaction to {}", self.address(to)),
+            },
+            (
+                Some(Creation {
+                    name: Some(name), ..
+                }),
+                _,
+            ) => format!("the deployment of {name}"),
+            _ => "a deployment".to_owned(),
+        }
+    }
+
+    /// Writes a word of the stack as a value of a type. Without a type that fits, it is in hex.
+    pub(crate) fn word_text(&self, kind: &str, word: U256) -> String {
+        let size = kind
+            .strip_prefix("bytes")
+            .and_then(|digits| digits.parse::<usize>().ok());
+        match (kind.trim_end_matches(char::is_numeric), size) {
+            ("uint", _) => word.to_string(),
+            ("int", _) => I256::from_raw(word).to_string(),
+            ("bool", _) if word.bit_len() <= 1 => word.bit(0).to_string(),
+            ("address", _) if word.bit_len() <= 160 => {
+                self.address(Address::from_word(word.into()))
+            }
+            (_, Some(size @ ..=32)) if (word << (8 * size)).is_zero() => {
+                hex::encode_prefixed(&word.to_be_bytes::<32>()[..size])
+            }
+            _ => format!("{word:#x}"),
+        }
     }
 
     fn deployment(&self, creation: &Creation) -> String {

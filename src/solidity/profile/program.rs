@@ -6,8 +6,9 @@
 use crate::{
     artifacts::Compiled,
     code_map::{CodeMap, Span, mapped},
+    coverage::runs::{is_operator, is_plain},
     outline::Owner,
-    syntax::tokens,
+    syntax::{CONSTRUCTOR, tokens},
 };
 use std::{
     cell::RefCell,
@@ -17,7 +18,8 @@ use std::{
 
 /// The code or init code of a known contract.
 pub(crate) struct Program<'a> {
-    name: &'a str,
+    contract: &'a Compiled,
+    is_creation: bool,
     pub(crate) map: CodeMap<'a>,
     /// The jumps into functions, and whether their target is a constant.
     calls: HashMap<u32, bool>,
@@ -44,7 +46,7 @@ impl<'a> Program<'a> {
     /// Returns `None` without a source map.
     pub(crate) fn new(contract: &'a Compiled, code: &[u8], is_creation: bool) -> Option<Self> {
         let (text, sources) = contract.source_map(is_creation)?;
-        let map = CodeMap::new(code, text, sources);
+        let map = CodeMap::new(code, text, sources).built_as(Some(contract));
         let (mut calls, mut follows_push) = (HashMap::new(), false);
         for instruction in mapped(code, text) {
             if instruction.jump == b'i' {
@@ -63,7 +65,8 @@ impl<'a> Program<'a> {
             }
         }
         Some(Self {
-            name: &contract.name,
+            contract,
+            is_creation,
             map,
             calls,
             functions,
@@ -82,6 +85,13 @@ impl<'a> Program<'a> {
         self.calls.contains_key(&pc)
     }
 
+    /// Returns whether a span is in the constructor of one of the contract's bases.
+    pub(crate) fn is_base_constructor(&self, span: &Span<'_>) -> bool {
+        self.is_creation
+            && span.function.name == CONSTRUCTOR
+            && span.contract() != Some(&self.contract.name)
+    }
+
     /// Returns whether the sources confirm that a call enters the function with this span.
     pub(super) fn is_confirmed(&self, call: Call<'a>, callee: &Span<'a>) -> bool {
         let mut known = self.confirmed.borrow_mut();
@@ -90,8 +100,15 @@ impl<'a> Program<'a> {
             let is_direct = self.calls.get(&call.from) == Some(&true);
             let Some(caller) = call.supplier.filter(|_| !is_direct).or(call.caller) else {
                 // The ABI of a library lacks the functions that change the state.
-                return matches!(&callee.function.owner, Owner::Library(owner) if owner == self.name);
+                return matches!(&callee.function.owner, Owner::Library(owner) if *owner == self.contract.name);
             };
+            // No source names the function behind an operator, so only unmerged code confirms it.
+            if callee.function.owner == Owner::File
+                && is_operator(self.contract, name)
+                && is_plain(self.contract, self.is_creation)
+            {
+                return true;
+            }
             let reach = self.reach(caller);
             if !reach.contains(name) {
                 return false;

@@ -33,6 +33,11 @@ const ACTIVE_MAX: usize = 1024;
 pub(crate) trait Functions<'a> {
     /// Adds a call of a function or a modifier, and returns its place.
     fn enter_function(&mut self, caller: Place, span: &Span<'a>) -> Place;
+
+    /// Adds a base constructor, if it gets a place of its own from this instruction on.
+    fn enter_base_constructor(&mut self, _home: Place, _span: &Span<'a>) -> Option<Place> {
+        None
+    }
 }
 
 /// A function that has begun, and has not ended.
@@ -200,6 +205,18 @@ impl<'p, 'a> Walk<'p, 'a> {
         let (top, function) = (&mut self.top, span.function);
         if top.code.iter().any(|own| own.is_in(function)) {
             top.modifier = None;
+            // Like a modifier, a base constructor runs inside its caller's code.
+            if self.program.is_base_constructor(span) {
+                top.modifier = top
+                    .modifiers
+                    .iter()
+                    .find(|(known, _)| ptr::eq(*known, function))
+                    .copied();
+                if top.modifier.is_none() {
+                    top.modifier = Some(function).zip(tree.enter_base_constructor(top.home, span));
+                    top.modifiers.extend(top.modifier);
+                }
+            }
             return;
         }
         let mut known = top.modifiers.iter();

@@ -84,7 +84,7 @@ async function hardhatError(call, method, params, error) {
   if (typeof data !== 'string' || !(isSend || method === 'eth_call' || ESTIMATES.has(method))) return new ProviderError(error);
   const hash = isSend ? (error.data.txHash ?? (await call('eth_getBlockByNumber', 'latest', false)).transactions.at(-1)) : undefined;
   const block = blockOf(method, params);
-  const trace = await (isSend ? call('debug_stackTrace', hash) : call('debug_stackTrace', params[0], block)).catch(() => null);
+  const trace = await call('debug_stackTrace', ...(isSend ? [hash, null] : [params[0], block]), { check: false }).catch(() => null);
   // A call with overrides runs otherwise without them.
   const isSame = trace?.data === data && params.length < 3;
   return new SolidityError(error.message, { data, transactionHash: isSame ? hash : undefined, frames: isSame ? trace.frames : [] });

@@ -14,13 +14,20 @@ use alloy::{
 };
 use parking_lot::Mutex;
 use praline_chain::{
+    archive::Archive,
     evm::{call::CallContext, ecrecover::Signatures, trace::TracedCall},
     spec::ChainSpec,
     state::{AccountInfo, Bytecode, StateError, StateRead},
     view::View,
 };
+use praline_solidity::check::Check;
 use praline_types::memory::cache_bytes;
-use std::{cell::RefCell, collections::VecDeque, fmt, sync::Arc};
+use std::{
+    cell::RefCell,
+    collections::VecDeque,
+    fmt,
+    sync::{Arc, Weak},
+};
 
 /// The memory for all failures of a node, and the part that stays when memory is short.
 const BYTES_MAX: usize = 16 << 20;
@@ -133,12 +140,15 @@ pub(crate) struct KeptContext {
     min_gas_price: u128,
     gas_cap: u64,
     reads: Reads,
+    /// The version of the state that it has read, and that of the head then.
+    versions: Option<(u64, u64)>,
 }
 
 impl KeptContext {
     /// Calls `run` in a context, and keeps what it reads there.
     pub(crate) fn record<T>(
         view: &View,
+        version: Option<u64>,
         context: &CallContext<'_>,
         run: impl FnOnce(&CallContext<'_>) -> T,
     ) -> (T, Self) {
@@ -161,6 +171,7 @@ impl KeptContext {
             min_gas_price: context.min_gas_price,
             gas_cap: context.gas_cap,
             reads: state.0.take(),
+            versions: version.zip(Some(view.chain().version())),
         };
         (result, kept)
     }
@@ -198,9 +209,20 @@ pub(crate) struct FailedCall {
     pub(crate) at_ms: u64,
     pub(crate) call: Arc<TracedCall>,
     pub(crate) context: KeptContext,
+    /// The history of its chain or branch.
+    pub(crate) archive: Weak<Archive>,
+    /// Its values as they were printed, whose writers a revert may have removed since.
+    pub(crate) check: Option<Check>,
 }
 
 impl FailedCall {
+    /// Returns the version on which it ran, if an archive is certain to have that history.
+    pub(crate) fn version_in(&self, archive: &Arc<Archive>) -> Option<u64> {
+        let (version, head) = self.context.versions?;
+        let is_same = self.archive.ptr_eq(&Arc::downgrade(archive));
+        (is_same && !archive.is_reverted_since(head)).then_some(version)
+    }
+
     fn bytes(&self) -> usize {
         let (call, reads) = (&self.call, &self.context.reads);
         // The JSON of a request and its overrides is about as large as their memory.
@@ -211,6 +233,7 @@ impl FailedCall {
             reads.accounts.len() + reads.slots.len() + reads.block_hashes.len() + 2 * overridden;
         FAILURE_BYTES
             + asked
+            + self.check.as_ref().map_or(0, Check::bytes)
             + entries * ENTRY_BYTES
             + reads.codes.values().map(Bytecode::len).sum::<usize>()
     }

@@ -4,6 +4,7 @@ pub(crate) mod failed_calls;
 pub(crate) mod kept_failures;
 #[cfg(feature = "server")]
 pub(crate) mod metrics;
+pub(crate) mod missing_code;
 pub(crate) mod narration;
 pub(crate) mod printer;
 pub(crate) mod printing;

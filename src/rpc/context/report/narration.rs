@@ -3,7 +3,7 @@
 //! *Invariant.* A report waits for no quorum, and fetches no facts on a fork, so the chain is the same with and without
 //! output.
 
-use super::request_log::RequestLog;
+use super::{missing_code, request_log::RequestLog};
 use crate::{
     context::{
         Context,
@@ -12,6 +12,7 @@ use crate::{
         execution::with_context,
         failures::reason_in,
         traces::{Deadline, with_block},
+        writers::{Start, Writers},
     },
     protocol::{error::RpcError, limits::CallGas},
 };
@@ -23,7 +24,9 @@ use praline_chain::{
     block::BlockRecord,
     cancel::NEVER_CANCELLED,
     evm::trace::{
-        TraceLimits, TracedCall, console::transaction_lines, failed_run,
+        TraceLimits, TracedCall,
+        console::transaction_lines,
+        failed_run::{self, Detail},
         rehearsal::gets_further_under,
     },
     spec::Hardfork,
@@ -32,7 +35,7 @@ use praline_chain::{
     view::View,
 };
 use praline_replica::api::ChainEvent;
-use praline_solidity::{Cause, Decoder, Narrative, Project, StackTrace, explain};
+use praline_solidity::{Cause, Decoder, Narrative, Project, StackTrace};
 use std::{
     cell::LazyCell,
     sync::{Arc, Weak},
@@ -160,7 +163,7 @@ fn has_only_payments(context: &Context, block: &BlockRecord) -> bool {
         && block.receipts.iter().all(|record| record.receipt.status())
 }
 
-fn local_view(context: &Context) -> View {
+pub(crate) fn local_view(context: &Context) -> View {
     let backend = &context.backend;
     let archive = Arc::clone(backend.archive());
     View::new(backend.local(), archive, backend.now_ms())
@@ -176,7 +179,7 @@ pub(crate) fn with_names<T>(
     names_in(call, &view, &call.lookup().project(&view), block, run)
 }
 
-fn names_in<T>(
+pub(crate) fn names_in<T>(
     context: &Context,
     view: &View,
     project: &Project,
@@ -237,7 +240,14 @@ fn describe(
     let project = LazyCell::new(|| Lookup::new(contracts, None).project(&view));
     let mut failures = 0;
     for (index, report) in reports.iter_mut().enumerate() {
-        if has_details && console_callers.contains(block.transactions[index].hash()) {
+        let (mined, gas_used) = (&block.transactions[index], block.receipts[index].gas_used);
+        if let Some(to) = mined.envelope.to()
+            && missing_code::is_suspect(context, to, mined.envelope.input(), gas_used)
+            && missing_code::lacks_code(&view, block.hash.into(), to)
+        {
+            missing_code::warn(context, &view, to, mined.envelope.input());
+        }
+        if has_details && console_callers.contains(mined.hash()) {
             let lines = with_block(&view, block, |block| {
                 Ok(transaction_lines(block, index, limits)?)
             });
@@ -251,19 +261,23 @@ fn describe(
         warn_of_new_prices(&view, block, index, limits);
         if has_details && may_know {
             let frame = with_block(&view, block, |block| {
-                Ok(failed_run::of_transaction(block, index, limits)?)
+                Ok(failed_run::of_transaction_with(
+                    Detail::Values,
+                    block,
+                    index,
+                    limits,
+                )?)
             });
-            let trace = frame.ok().flatten().map(|frame| explain(&frame, &project));
-            report.failure = trace.map(|trace| {
-                let named = names_in(context, &view, &project, Some(block.hash), |names| {
-                    Ok(names.failure(&trace))
+            report.failure = frame.ok().flatten().and_then(|frame| {
+                let writers = Writers::new(&view, limits, Start::Transaction(block, index));
+                let link = debug_link(context, format_args!("tx/{}", mined.hash()));
+                let text = names_in(context, &view, &project, Some(block.hash), |names| {
+                    let trace = writers.explain(&frame, &project, names);
+                    let text =
+                        failure_text(&trace, names.failure(&trace), report.reason.as_deref());
+                    Ok(text + &trace.check_text() + &link)
                 });
-                let text = named.unwrap_or_else(|_| trace.to_string());
-                let link = debug_link(
-                    context,
-                    format_args!("tx/{}", block.transactions[index].hash()),
-                );
-                failure_text(&trace, text, report.reason.as_deref()) + &link
+                text.ok()
             });
         }
     }
@@ -315,7 +329,11 @@ pub(crate) async fn explanation(
         let from = request.from.filter(|from| !from.is_zero());
         with_names(&named, None, |names| {
             let headline = names.headline(from, to, input, request.value.unwrap_or_default());
-            Ok(format!("{headline}\n    {}{link}", names.failure(&trace)))
+            Ok(format!(
+                "{headline}\n    {}{}{link}",
+                names.failure(&trace),
+                trace.check_text()
+            ))
         })
     });
     lines.await.ok()

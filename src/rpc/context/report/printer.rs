@@ -3,6 +3,8 @@
 
 use super::{failed_calls::RecentFailures, narration::Narrator, seen::SeenTransactions};
 use crate::context::Context;
+use alloy::primitives::map::AddressSet;
+use parking_lot::Mutex;
 use praline_chain::evm::trace::tree::TreeStyle;
 use praline_replica::api::ChainEvent;
 use praline_solidity::StackTrace;
@@ -51,6 +53,8 @@ pub(crate) struct ExecutionPrinter {
     /// Matches mined transactions that failed.
     pub(crate) failed: SeenTransactions,
     pub(crate) failed_calls: RecentFailures,
+    /// The addresses without code about which the node has warned.
+    pub(crate) without_code: Mutex<AddressSet>,
     #[debug(skip)]
     pub(crate) narrator: Option<Arc<dyn Narrator>>,
     /// The events that a branch has yet to narrate. The queue and its task begin with the first of them. Each keeps
@@ -100,6 +104,11 @@ impl ExecutionPrinter {
             || (!self.is_narrated() && (self.console.is_some() || self.stack_traces.is_some()))
     }
 
+    /// Returns whether stack traces are printed.
+    pub(crate) fn prints_failures(&self) -> bool {
+        self.stack_traces.is_some() || self.is_narrated()
+    }
+
     /// Returns whether `console.log` is printed.
     pub(crate) fn wants_console(&self) -> bool {
         self.console.is_some()
@@ -123,7 +132,7 @@ impl ExecutionPrinter {
     /// Prints a Solidity stack trace.
     pub(crate) fn print_stack_trace(&self, trace: &StackTrace, link: &str) {
         if let Some(Print(print)) = &self.stack_traces {
-            print(&format!("{trace}{link}\n"));
+            print(&format!("{trace}{}{link}\n", trace.check_text()));
         }
     }
 

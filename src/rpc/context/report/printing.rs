@@ -157,7 +157,7 @@ async fn print_traces_of(context: Arc<Context>, block: &BlockRecord) {
 }
 
 async fn print_stack_trace(context: Arc<Context>, hash: B256) {
-    match failures::of_transaction(&Call::own(&context), hash).await {
+    match failures::of_transaction(&Call::own(&context), hash, true).await {
         Ok(Some(trace)) => {
             let link = super::narration::debug_link(&context, format_args!("tx/{hash}"));
             context.printer.print_stack_trace(&trace, &link);

@@ -7,8 +7,9 @@ use crate::{
     context::{
         call::{Call, RpcResult, is_pending},
         execution::{at, call_gas},
-        report::kept_failures::FailureId,
+        report::kept_failures::{FailedCall, FailureId},
         traces::{find_transaction, run_traced, with_block},
+        writers::{Start, Writers, version_at},
     },
     methods::{
         eth::call_defaults::complete_call,
@@ -30,12 +31,13 @@ use praline_chain::{
             TraceLimits, TracedCall,
             costs::Costs,
             effects::{self, FrameEffects},
-            failed_run,
+            failed_run::{self, Detail},
         },
     },
     view::View,
 };
-use praline_solidity::{Decoder, Narrative, Project, call_tree::call_tree, explain};
+use praline_solidity::{Decoder, Narrative, Project, StackTrace, call_tree::call_tree};
+use std::sync::Arc;
 
 pub(super) const METHODS: &[Method] = methods![
     names beside_reads own "debug_callTree" => tree;
@@ -146,18 +148,23 @@ async fn of_transaction(call: Call, hash: B256) -> RpcResult {
             return Err(RpcError::server(NOT_OF_FORK));
         }
         let (record, index) = find_transaction(view, hash, limits)?;
-        let recorded = with_block(view, &record, |block| {
-            Ok(effects::of_transaction(block, index, limits)?)
+        let has_failed = !record.receipts[index].receipt.status();
+        let (recorded, failure) = with_block(view, &record, |block| {
+            let failure = has_failed
+                .then(|| failed_run::of_transaction_with(Detail::Values, block, index, limits));
+            Ok((
+                effects::of_transaction(block, index, limits)?,
+                failure.and_then(Result::ok).flatten(),
+            ))
         })?;
         // A proxy may have had another implementation then.
         at(view, record.hash.into(), CallGas::default(), |context| {
-            Ok(json(
-                &recorded,
-                view,
-                context,
-                &lookup.project(view),
-                |_| {},
-            ))
+            let (project, start) = (lookup.project(view), Start::Transaction(&record, index));
+            let trace =
+                failure.map(|frame| explain_in((view, limits), context, start, &frame, &project));
+            Ok(json(&recorded, view, context, &project, |o| {
+                stack_trace_field(o, trace);
+            }))
         })
     })
     .await
@@ -175,7 +182,13 @@ async fn of_call(call: Call, asked: TracedCall, id: BlockId, tx_index: Option<u6
         at(view, id, call_gas, |context| {
             let project = lookup.project(view);
             let Some(index) = tx_index else {
-                return with_stack_trace(&asked, (view, limits), context, &project, |_| {});
+                return with_stack_trace(
+                    (&asked, version_at(view, id)),
+                    (view, limits),
+                    context,
+                    &project,
+                    None,
+                );
             };
             let recorded = with_block(view, &view.block_and_state(id)?.block, |block| {
                 Ok(effects::of_call(
@@ -196,40 +209,74 @@ async fn of_failure(call: Call, id: FailureId) -> RpcResult {
         call.lookup(),
         call.node.kept_failures.get(id, &call.caller)?,
     );
+    let archive = Arc::clone(call.backend.archive());
     run_traced(&call, None, move |view, limits, _| {
         failure.context.restore(view, |context| {
+            let asked = (&*failure.call, failure.version_in(&archive));
             with_stack_trace(
-                &failure.call,
+                asked,
                 (view, limits),
                 context,
                 &lookup.project(view),
-                |o| {
-                    o.text("method", failure.method);
-                    o.number("time", failure.at_ms);
-                },
+                Some(&failure),
             )
         })
     })
     .await
 }
 
-/// Returns the tree of a call, with its stack trace if it fails.
+/// Returns the tree of a call on a version of the state, with its stack trace if it fails.
 fn with_stack_trace(
-    asked: &TracedCall,
+    (asked, version): (&TracedCall, Option<u64>),
     (view, limits): (&View, TraceLimits<'_>),
     context: &CallContext<'_>,
     project: &Project,
-    more_fields: impl FnOnce(&mut Object<'_>),
+    kept: Option<&FailedCall>,
 ) -> RpcResult {
     let recorded = effects::of_call(context, asked, None, limits)?;
-    let failure = failed_run::of_call(context, asked, limits)?;
-    Ok(json(&recorded, view, context, project, |o| {
-        more_fields(o);
-        if let Some(frame) = failure {
-            let trace = format::solidity::stack_trace(&explain(&frame, project));
-            o.key("stackTrace").extend_from_slice(trace.as_bytes());
+    let failure = failed_run::of_call_with(Detail::Values, context, asked, limits)?;
+    let trace = failure.map(|frame| {
+        let mut trace = explain_in(
+            (view, limits),
+            context,
+            Start::Call(asked, version),
+            &frame,
+            project,
+        );
+        if let Some(printed) = kept
+            .and_then(|kept| kept.check.clone())
+            .filter(|_| version.is_none())
+        {
+            trace.check = Some(printed);
         }
+        trace
+    });
+    Ok(json(&recorded, view, context, project, |o| {
+        if let Some(kept) = kept {
+            o.text("method", kept.method);
+            o.number("time", kept.at_ms);
+        }
+        stack_trace_field(o, trace);
     }))
+}
+
+fn explain_in(
+    (view, limits): (&View, TraceLimits<'_>),
+    context: &CallContext<'_>,
+    start: Start<'_>,
+    frame: &failed_run::Frame,
+    project: &Project,
+) -> StackTrace {
+    let accounts = view.chain().accounts();
+    let names = Narrative::new(Decoder::new(project, context), &accounts);
+    Writers::new(view, limits, start).explain(frame, project, &names)
+}
+
+fn stack_trace_field(o: &mut Object<'_>, trace: Option<StackTrace>) {
+    if let Some(trace) = trace {
+        o.key("stackTrace")
+            .extend_from_slice(format::solidity::stack_trace(&trace).as_bytes());
+    }
 }
 
 fn json(

@@ -8,6 +8,7 @@ mod profile;
 mod raw;
 pub(crate) mod stack_trace;
 mod state;
+mod storage_places;
 mod testing;
 pub(crate) mod trace;
 
@@ -21,6 +22,7 @@ pub(super) static TABLES: &[&[Method]] = &[
     profile::METHODS,
     raw::METHODS,
     stack_trace::METHODS,
+    storage_places::METHODS,
     state::METHODS,
     testing::METHODS,
     trace::METHODS,

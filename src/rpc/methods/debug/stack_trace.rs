@@ -13,7 +13,7 @@ use crate::{
     },
     protocol::{
         format::{self, Json},
-        params::{Argument, CallRequest, Input},
+        params::{Argument, CallRequest, Fields, Input},
     },
 };
 use alloy::{
@@ -46,14 +46,31 @@ impl Argument for HashOrCall {
     }
 }
 
-/// Returns `{kind, message, text, frames, data}`, or `null` for a success. `block` applies only to a call.
+struct StackOptions {
+    with_check: bool,
+}
+
+impl Argument for StackOptions {
+    fn read(json: Input<'_>) -> Result<Self, String> {
+        let with_check = Fields::parse(json)?.get(&["check"])?.unwrap_or(true);
+        Ok(Self { with_check })
+    }
+}
+
+/// Returns a failure's stack trace, or `null` for a success. `block` applies only to a call.
 ///
 /// A fork fetches facts, but never forwards this call, because the upstream node lacks the artifacts.
-async fn stack_trace(call: Call, run: HashOrCall, block: Option<BlockId>) -> RpcResult {
+async fn stack_trace(
+    call: Call,
+    run: HashOrCall,
+    block: Option<BlockId>,
+    options: Option<StackOptions>,
+) -> RpcResult {
+    let with_check = options.is_none_or(|options| options.with_check);
     let trace = match run {
         HashOrCall::Hash(hash) => {
             with_facts(&call, None, |call| async move {
-                of_transaction(&call, hash).await
+                of_transaction(&call, hash, with_check).await
             })
             .await?
         }
@@ -65,7 +82,7 @@ async fn stack_trace(call: Call, run: HashOrCall, block: Option<BlockId>) -> Rpc
             let id = block.unwrap_or_default();
             let explain = |call| async move {
                 let traced = complete_call(&call, traced.clone(), id).await?;
-                Ok(of_call(&call, Arc::new(traced), id)
+                Ok(of_call(&call, Arc::new(traced), id, with_check)
                     .await?
                     .map(|(trace, _)| trace))
             };

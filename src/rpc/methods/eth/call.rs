@@ -7,7 +7,11 @@ use crate::{
         execution::{at, call_gas},
         failures::report_call,
         meter,
-        report::{narration::with_names, printer::CAN_PRINT},
+        report::{
+            missing_code,
+            narration::{local_view, with_names},
+            printer::CAN_PRINT,
+        },
     },
     methods::table::{FromParam, Method, Parameter, methods},
     protocol::{
@@ -18,6 +22,7 @@ use crate::{
 };
 use alloy::{
     eips::BlockId,
+    primitives::TxKind,
     rpc::types::{BlockOverrides, TransactionRequest, state::StateOverride},
 };
 use praline_chain::{
@@ -106,17 +111,40 @@ async fn eth_call(
     let asked = Arc::new(call_defaults::complete_call(&call, asked, id).await?);
     match run_call(&call, Arc::clone(&asked), id).await {
         Err(error) => Err(report_call(&call, asked, id, error).await),
-        Ok(output) => {
+        Ok(result) => {
             meter::count_call(&call, &asked, id, false).await;
-            Ok(output)
+            if result.output.is_empty() && id.is_latest() && asked.state.is_none() {
+                warn_without_code(&call, &asked.request, result.gas_used).await;
+            }
+            Ok(Json::data(result.output))
         }
     }
 }
 
-async fn run_call(call: &Call, asked: Arc<TracedCall>, id: BlockId) -> RpcResult {
+async fn warn_without_code(call: &Call, request: &TransactionRequest, gas_used: u64) {
+    if let (Some(TxKind::Call(to)), Some(input)) = (request.to, request.input.input())
+        && missing_code::is_suspect(call, to, input, gas_used)
+        && let view = local_view(call)
+        && missing_code::lacks_code(&view, BlockId::latest(), to)
+    {
+        let (own, input) = (call.clone(), input.clone());
+        let warn = move || {
+            missing_code::warn(&own, &view, to, &input);
+            Ok(())
+        };
+        // The call has its result whether or not the node has room for this work.
+        let _ = Box::pin(call.run(warn)).await;
+    }
+}
+
+async fn run_call(
+    call: &Call,
+    asked: Arc<TracedCall>,
+    id: BlockId,
+) -> Result<CallResult, RpcError> {
     let (state, block) = (asked.state.as_ref(), asked.block.as_ref());
     if let Some(result) = run_low_gas(call, id, &asked.request, state, block).await? {
-        return Ok(Json::data(result.output));
+        return Ok(result);
     }
     let (style, console) = (call.printer().tree_style(), call.printer().wants_console());
     let named = style.map(|style| (style, call.clone()));
@@ -137,7 +165,7 @@ async fn run_call(call: &Call, asked: Arc<TracedCall>, id: BlockId) -> RpcResult
     call.printer()
         .print_tree(tree.as_deref(), called.result.is_err());
     call.printer().print_console(&called.console);
-    Ok(Json::data(called.result?.output))
+    Ok(called.result?)
 }
 
 /// Estimates at the pending block by default, as anvil and Hardhat do. So the estimate sees the next block's timestamp
@@ -223,20 +251,21 @@ async fn create_access_list(
             block: None,
         }),
     );
-    let listed = Arc::clone(&asked);
-    let (list, gas, failure) = run_at(&call, id, asked.request.gas, move |context| {
-        Ok(call::create_access_list(
+    let (own, console) = (Arc::clone(&asked), call.printer().wants_console());
+    let listed = run_at(&call, id, asked.request.gas, move |context| {
+        Ok(call::access_list_with_console(
             context,
-            &listed.request,
-            listed.state.as_ref(),
-        )?)
+            &own.request,
+            own.state.as_ref(),
+            console,
+        ))
     })
     .await?;
-    // The failure is only a text here, and a report needs its data.
-    if failure.is_some()
-        && call.node.contracts.may_know()
-        && let Err(error) = run_call(&call, Arc::clone(&asked), id).await
-    {
+    let (list, gas, failure) = listed.result?;
+    // The failure is only a text here. A report needs its data, and that run prints by itself.
+    if failure.is_none() || !call.node.contracts.may_know() {
+        call.printer().print_console(&listed.console);
+    } else if let Err(error) = run_call(&call, Arc::clone(&asked), id).await {
         // The log explains only errors, and this request succeeds.
         let error = report_call(&call, asked, id, error).await;
         if let Some((narrator, text)) = call.printer().narrator.as_ref().zip(error.explanation()) {

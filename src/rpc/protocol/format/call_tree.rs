@@ -10,6 +10,7 @@ use praline_solidity::{
 
 pub(crate) fn tree_fields(o: &mut Object<'_>, tree: &CallTree<'_>, names: &Narrative<'_>) {
     o.bool("truncated", tree.is_truncated);
+    o.bool("knowsSources", tree.knows_sources);
     objects(o, "rows", &tree.rows, |o, row| row_fields(o, row, names));
     objects(
         o,
@@ -55,7 +56,7 @@ fn number_if(o: &mut Object<'_>, key: &str, number: Option<usize>) {
 
 fn row_fields(o: &mut Object<'_>, row: &Row<'_>, names: &Narrative<'_>) {
     o.number("depth", row.depth);
-    o.text("text", &names.row(&row.subject));
+    o.text("text", &names.row(row));
     match &row.subject {
         Subject::Call(frame, effects) => {
             o.text("kind", "call");
@@ -90,6 +91,25 @@ fn row_fields(o: &mut Object<'_>, row: &Row<'_>, names: &Narrative<'_>) {
         .filter(|(_, is_set)| *is_set)
     {
         o.bool(key, true);
+    }
+    if !row.places.is_empty() {
+        serialized(o, "places", &row.places);
+    }
+    if !row.reads.is_empty() {
+        objects(o, "reads", &row.reads, |o, read| {
+            o.data("address", read.address);
+            o.data("slot", B256::from(read.slot));
+            o.data("word", B256::from(read.word));
+            let values = read.places.iter().map(|place| {
+                format!(
+                    "{}: {}",
+                    names.place_name(place),
+                    names.place_value(place, read.word)
+                )
+            });
+            o.text("text", &values.collect::<Vec<_>>().join(", "));
+            serialized(o, "places", &read.places);
+        });
     }
     number_if(o, "line", row.line);
     number_if(o, "round", row.round);
@@ -146,6 +166,7 @@ fn code_fields(o: &mut Object<'_>, row: &Row<'_>, code: &Code) {
     });
     objects(o, "rounds", &code.rounds, |o, round| {
         line_fields(o, round.lines, &round.executed);
+        o.number("number", round.number);
         o.number("loop", round.statement);
         number_if(o, "parent", round.parent);
     });

@@ -37,6 +37,8 @@ pub(crate) fn artifact(contract: &Compiled, with_sources: bool) -> Json {
         if !with_sources {
             return;
         }
+        // A layout has only texts as keys, and writing to a Vec cannot fail.
+        let _ = serde_json::to_writer(o.key("layout"), contract.layout());
         let mut sources: Vec<_> = contract.source_texts().collect();
         sources.sort_by_key(|(path, _)| Some(*path) != contract.source.as_deref());
         // Files without code still declare base contracts and types, on which the storage layout depends.

@@ -1,7 +1,11 @@
 //! Writes artifacts, source maps and Solidity stack traces.
 
 use super::{Json, List, Object, write_text};
-use praline_solidity::{Artifact, Listed, Location, Sources, StackFrame, StackTrace};
+use alloy::primitives::B256;
+use praline_solidity::{
+    Artifact, Listed, Location, Sources, StackFrame, StackTrace,
+    check::{Check, CheckedValue, Origin, Writer},
+};
 
 /// Returns the result of `cluster_artifacts`.
 pub(crate) fn artifact_list(listed: &[Listed]) -> Json {
@@ -59,7 +63,63 @@ pub(crate) fn stack_trace(trace: &StackTrace) -> Json {
             }
         });
         o.data("data", &trace.data);
+        if let Some(check) = &trace.check {
+            o.object("check", |o| check_fields(o, check));
+        }
     })
+}
+
+fn check_fields(o: &mut Object<'_>, check: &Check) {
+    o.text("text", check.to_string().trim_start_matches('\n'));
+    text_or_null(o, "statement", check.statement.as_deref());
+    o.bool("truncated", check.is_truncated);
+    o.list("values", |list| {
+        for value in &check.values {
+            Object::write(list.next(), |o| value_fields(o, value));
+        }
+    });
+}
+
+fn value_fields(o: &mut Object<'_>, value: &CheckedValue) {
+    o.text("name", &value.name);
+    o.text("value", &value.text);
+    o.data("word", B256::from(value.word));
+    o.text("note", &value.note);
+    o.bool("input", value.is_input);
+    o.text(
+        "origin",
+        match value.origin {
+            Origin::Argument => "argument",
+            Origin::Message => "message",
+            Origin::Block => "block",
+            Origin::Account => "account",
+            Origin::Call | Origin::FailedCall(_) => "call",
+            Origin::Storage { .. } => "storage",
+            Origin::Transient => "transient",
+            Origin::Computed => "computed",
+        },
+    );
+    let Origin::Storage {
+        address,
+        slot,
+        writer,
+    } = &value.origin
+    else {
+        return;
+    };
+    o.data("address", address);
+    o.data("slot", B256::from(*slot));
+    if let Some((kind, block, hash)) = writer.as_ref().map(Writer::parts) {
+        o.object("writer", |o| {
+            o.text("kind", kind);
+            if let Some(block) = block {
+                o.quantity("blockNumber", block);
+            }
+            if let Some(hash) = hash {
+                o.data("transactionHash", hash);
+            }
+        });
+    }
 }
 
 /// Returns the result of `cluster_sourceLines`.

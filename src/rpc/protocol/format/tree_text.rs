@@ -8,10 +8,15 @@ const GAS_COLUMNS: usize = 11;
 const TEXT_COLUMNS_MIN: usize = 24;
 
 #[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
 struct Tree {
     rows: Vec<Row>,
     sources: Vec<Source>,
     truncated: bool,
+    #[serde(default)]
+    knows_sources: bool,
+    #[serde(default)]
+    stack_trace: serde_json::Value,
 }
 
 #[derive(Default, Deserialize)]
@@ -103,7 +108,25 @@ pub fn tree_text(json: &[u8], width: usize, shows_libraries: bool) -> serde_json
                 .filter_map(|slot| slot.unknown.as_ref()),
         );
     }
-    let mut note = |text: &str| wrap(&mut out, ["", ""], text, width);
+    add_notes(&mut out, &tree, doubts, folded, width);
+    Ok(out)
+}
+
+/// Adds the values of a failed check, and says what the tree leaves out.
+fn add_notes(
+    out: &mut String,
+    tree: &Tree,
+    doubts: BTreeSet<&String>,
+    folded: usize,
+    width: usize,
+) {
+    if let Some(check) = tree.stack_trace["check"]["text"].as_str() {
+        out.push_str("\nWhy it failed:");
+        check
+            .lines()
+            .for_each(|line| wrap(out, ["", "          "], line, width));
+    }
+    let mut note = |text: &str| wrap(out, ["", ""], text, width);
     for doubt in doubts {
         note(&format!("A value is shown as ? if {doubt}."));
     }
@@ -115,12 +138,14 @@ pub fn tree_text(json: &[u8], width: usize, shows_libraries: bool) -> serde_json
     if tree.truncated {
         note("The tree has reached its size limit, so some rows or details are missing.");
     }
-    if tree.sources.is_empty() && tree.rows.first().is_some_and(|root| root.gas != Some(0)) {
+    if tree.sources.is_empty()
+        && !tree.knows_sources
+        && tree.rows.first().is_some_and(|root| root.gas != Some(0))
+    {
         note(
             "Internal functions need Solidity sources. For a Solidity contract, start the node in your compiled project, or run `praline publish` there.",
         );
     }
-    Ok(out)
 }
 
 /// Adds the lines of a text, with one margin before the first of them and another before the rest.

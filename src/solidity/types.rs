@@ -10,7 +10,7 @@ use alloy::dyn_abi::DynSolType;
 use alloy_json_abi::{InternalType, Param};
 use std::{
     cell::Cell,
-    collections::{HashMap, HashSet},
+    collections::{BTreeMap, HashMap, HashSet},
     ptr,
 };
 
@@ -22,9 +22,15 @@ const QUOTES: [char; 2] = ['"', '\''];
 
 /// Where a name is written or declared: a file, and maybe a contract in it.
 #[derive(Clone, Copy)]
-pub(super) struct NameScope<'a> {
-    source: &'a Source,
-    contract: Option<&'a str>,
+pub(crate) struct NameScope<'a> {
+    pub(crate) source: &'a Source,
+    pub(crate) contract: Option<&'a str>,
+}
+
+impl PartialEq for NameScope<'_> {
+    fn eq(&self, other: &Self) -> bool {
+        ptr::eq(self.source, other.source) && self.contract == other.contract
+    }
 }
 
 impl<'a> From<&Span<'a>> for NameScope<'a> {
@@ -36,7 +42,7 @@ impl<'a> From<&Span<'a>> for NameScope<'a> {
     }
 }
 
-enum Definition<'a> {
+pub(crate) enum Definition<'a> {
     /// A contract or an interface, with the words of its header, which name its bases.
     Contract(Vec<&'a str>),
     /// A user-defined value type.
@@ -48,16 +54,16 @@ enum Definition<'a> {
     Enum(Vec<&'a str>),
     /// The words of each field, whose name is the last one.
     Struct(Vec<Vec<&'a str>>),
-    /// The only word of a constant's value, which may be the length of an array.
-    Constant(Option<&'a str>),
+    /// The words of a constant's value, which may be the length of an array.
+    Constant(Vec<&'a str>),
 }
 
 type Declared<'a> = (NameScope<'a>, Definition<'a>);
 
 /// The declarations of a contract's sources, by name.
 #[derive(Default)]
-pub(super) struct NamedTypes<'a> {
-    declared: HashMap<&'a str, Vec<Declared<'a>>>,
+pub(crate) struct NamedTypes<'a> {
+    declared: BTreeMap<&'a str, Vec<Declared<'a>>>,
     sources: Vec<&'a Source>,
     /// For each file, those that it imports with all their names.
     included: HashMap<*const Source, Vec<&'a Source>>,
@@ -65,12 +71,16 @@ pub(super) struct NamedTypes<'a> {
 }
 
 impl<'a> NamedTypes<'a> {
-    pub(super) fn of(contract: &'a Compiled) -> Self {
+    pub(crate) fn of(contract: &'a Compiled) -> Self {
+        Self::new(contract.derived().sources().map(AsRef::as_ref).collect())
+    }
+
+    pub(crate) fn new(sources: Vec<&'a Source>) -> Self {
         let mut types = Self {
-            sources: contract.derived().sources().map(AsRef::as_ref).collect(),
+            sources: sources.clone(),
             ..Self::default()
         };
-        for source in contract.derived().sources() {
+        for source in sources {
             let syntax = Syntax::new(&source.text);
             types.read(
                 &syntax,
@@ -126,7 +136,7 @@ impl<'a> NamedTypes<'a> {
                 "constant" => {
                     let sign = find("=");
                     name = syntax.word(sign - 1);
-                    Definition::Constant((find(";") == sign + 2).then(|| syntax.word(sign + 1)))
+                    Definition::Constant(words(sign + 1..find(";")))
                 }
                 "import" => {
                     self.read_import(syntax, at + 1..find(";"), scope);
@@ -171,7 +181,7 @@ impl<'a> NamedTypes<'a> {
     }
 
     /// Returns each enum's members, by its name in an ABI and by that in a resolved type.
-    pub(super) fn enums(&self) -> Vec<(String, &[&'a str])> {
+    pub(crate) fn enums(&self) -> Vec<(String, &[&'a str])> {
         let mut enums = Vec::new();
         for (name, all) in &self.declared {
             for (scope, definition) in all {
@@ -203,7 +213,47 @@ impl<'a> NamedTypes<'a> {
             .or(namesakes.nth(1).map(|_| scope.source.path.as_str()))
     }
 
-    fn named(&self, name: &str) -> impl Iterator<Item = &Declared<'a>> + use<'_, 'a> {
+    pub(crate) fn sources(&self) -> impl Iterator<Item = &'a Source> {
+        self.sources.iter().copied()
+    }
+
+    pub(crate) fn all(&self) -> impl Iterator<Item = (&'a str, &Declared<'a>)> {
+        self.declared
+            .iter()
+            .flat_map(|(name, all)| all.iter().map(|declared| (*name, declared)))
+    }
+
+    /// Returns the only meaning of a path such as `Checkpoints.Trace`, with its original name.
+    pub(crate) fn find(
+        &self,
+        path: &[&'a str],
+        user: NameScope<'a>,
+    ) -> Option<(&'a str, &Declared<'a>)> {
+        let meanings = match *path {
+            [name] => self.meanings(name, user.contract, Some(user.source)),
+            [ref outer @ .., ".", name] if outer.len() <= 3 => match self.find(outer, user)? {
+                (_, (_, Definition::File(file))) => self.meanings(name, None, *file),
+                (contract, (file, _)) => {
+                    let scope = NameScope {
+                        contract: Some(contract),
+                        ..*file
+                    };
+                    return self.find(&[name], scope);
+                }
+            },
+            _ => return None,
+        };
+        // Another file may have a contract of the same name.
+        let own = meanings
+            .iter()
+            .find(|(_, (scope, _))| scope.contract.is_some() && *scope == user);
+        let only = meanings
+            .first()
+            .filter(|first| meanings.iter().all(|other| ptr::eq(other.1, first.1)));
+        own.or(only).copied()
+    }
+
+    pub(crate) fn named(&self, name: &str) -> impl Iterator<Item = &Declared<'a>> + use<'_, 'a> {
         self.declared.get(name).into_iter().flatten()
     }
 
@@ -271,7 +321,7 @@ impl<'a> NamedTypes<'a> {
     }
 
     /// Returns the type with these words, unless it has none in the ABI, or may be one of several.
-    pub(super) fn resolve(&self, words: &[&'a str], scope: NameScope<'a>) -> Option<Param> {
+    pub(crate) fn resolve(&self, words: &[&'a str], scope: NameScope<'a>) -> Option<Param> {
         self.parts.set(0);
         self.part(words, scope, 0)
     }
@@ -291,7 +341,7 @@ impl<'a> NamedTypes<'a> {
             [ref item @ .., "[", "]"] => array(item, ""),
             [ref item @ .., "[", length, "]"] => {
                 match self.meanings(length, scope.contract, Some(scope.source))[..] {
-                    [(_, (_, Definition::Constant(value)))] => array(item, (*value)?),
+                    [(_, (_, Definition::Constant(value)))] => array(item, &value.concat()),
                     _ => array(item, length),
                 }
             }
@@ -385,7 +435,7 @@ fn imported_file<'a>(sources: &[&'a Source], importer: &Source, path: &str) -> O
     best.next().filter(|_| best.next().is_none()).copied()
 }
 
-pub(super) fn elementary(name: &str) -> Option<Param> {
+pub(crate) fn elementary(name: &str) -> Option<Param> {
     let ty = DynSolType::parse(name).ok()?.sol_type_name().into_owned();
     Some(Param {
         ty,

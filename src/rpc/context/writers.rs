@@ -1,0 +1,161 @@
+//! Finds what last changed the variables that a failed check has read.
+
+use super::traces::with_block;
+use alloy::{
+    consensus::Transaction as _,
+    eips::BlockId,
+    primitives::{Address, B256, map::HashMap},
+};
+use praline_chain::{
+    archive::{LastChange, StoredBits},
+    block::BlockRecord,
+    evm::trace::{
+        TraceLimits, TracedCall,
+        failed_run::Frame,
+        slot_changes::{self, SlotChange},
+    },
+    view::View,
+};
+use praline_solidity::{
+    Narrative, Project, StackTrace,
+    check::{Surroundings, Writer},
+    explain_with_values,
+};
+use std::cell::RefCell;
+
+/// Where in its chain an execution has run.
+#[derive(Clone, Copy)]
+pub(crate) enum Start<'a> {
+    /// It is the transaction with an index in a block.
+    Transaction(&'a BlockRecord, usize),
+    /// It is a call on a version of the state, if the chain still has that.
+    Call(&'a TracedCall, Option<u64>),
+}
+
+/// Returns the version of the state on which a call at a block runs.
+pub(crate) fn version_at(view: &View, id: BlockId) -> Option<u64> {
+    let chain = view.chain();
+    if id.is_latest() || id.is_pending() {
+        return Some(chain.version());
+    }
+    match view.block(id).ok()?? {
+        block if block.hash == chain.head().hash => Some(chain.version()),
+        block => view.archive().last_version(&block).ok(),
+    }
+}
+
+/// The history before one execution.
+pub(crate) struct Writers<'a> {
+    view: &'a View,
+    limits: TraceLimits<'a>,
+    start: Start<'a>,
+    /// The changes of the failed contract's storage, by the block that was executed again for them.
+    replayed: RefCell<HashMap<B256, Option<Vec<SlotChange>>>>,
+}
+
+impl<'a> Writers<'a> {
+    pub(crate) fn new(view: &'a View, limits: TraceLimits<'a>, start: Start<'a>) -> Self {
+        Self {
+            view,
+            limits,
+            start,
+            replayed: RefCell::default(),
+        }
+    }
+
+    /// Returns the execution's stack trace with its values.
+    pub(crate) fn explain(
+        self,
+        frame: &Frame,
+        project: &Project,
+        names: &Narrative<'_>,
+    ) -> StackTrace {
+        let writer = &|bits: &StoredBits| self.writer_of(bits);
+        explain_with_values(frame, project, Surroundings { names, writer })
+    }
+
+    fn writer_of(&self, bits: &StoredBits) -> Option<Writer> {
+        let version = match self.start {
+            Start::Call(call, version) => version.filter(|_| !is_overridden(call, bits))?,
+            Start::Transaction(block, index) => {
+                let before = || {
+                    self.view
+                        .state_before(block)
+                        .ok()??
+                        .storage(bits.address, bits.slot)
+                        .ok()
+                };
+                if index > 0 && !bits.are_in(before()?) {
+                    return self.writer_among(block, index, bits);
+                }
+                block.version.checked_sub(1)?
+            }
+        };
+        let change = self
+            .view
+            .archive()
+            .last_change(self.view.chain(), bits, version);
+        Some(match change.ok()?? {
+            LastChange::Block(block) => {
+                self.writer_among(&block, block.transactions.len(), bits)?
+            }
+            LastChange::Cheat(block) => Writer::Cheat(block),
+            LastChange::Dump => Writer::Dump,
+            LastChange::Pruned(block) => Writer::Pruned(block),
+            LastChange::Fork => Writer::Fork,
+            LastChange::Genesis if (bits.word & bits.mask).is_zero() => Writer::Nobody,
+            LastChange::Genesis => Writer::Genesis,
+        })
+    }
+
+    /// Returns the last of a block's first transactions that has changed some bits.
+    fn writer_among(&self, block: &BlockRecord, count: usize, bits: &StoredBits) -> Option<Writer> {
+        let mut succeeded = (0..count).filter(|index| block.receipts[*index].receipt.status());
+        let mut index = succeeded.next()?;
+        if succeeded.next().is_some() || may_be_of_protocol(bits.address) {
+            let mut replayed = self.replayed.borrow_mut();
+            let changes = replayed.entry(block.hash).or_insert_with(|| {
+                let changes = with_block(self.view, block, |block| {
+                    Ok(slot_changes::of_account(
+                        block,
+                        count,
+                        bits.address,
+                        self.limits,
+                    )?)
+                });
+                changes.ok()
+            });
+            let last = changes.iter().flatten().rfind(|change| {
+                change.slot == bits.slot && !((change.before ^ change.after) & bits.mask).is_zero()
+            });
+            index = last.filter(|change| bits.are_in(change.after))?.transaction;
+        }
+        let transaction = &block.transactions[index];
+        Some(Writer::Transaction {
+            block: block.header.number,
+            hash: *transaction.hash(),
+            to: transaction.envelope.to(),
+            input: transaction.envelope.input().clone(),
+        })
+    }
+}
+
+/// Returns whether a block may write an account's storage without a transaction. The addresses of
+/// Ethereum's system contracts begin with zeros, and those of the OP Stack's with 0x4200.
+fn may_be_of_protocol(address: Address) -> bool {
+    matches!(address.0.0, [0, ..] | [0x42, 0, ..])
+}
+
+fn is_overridden(call: &TracedCall, bits: &StoredBits) -> bool {
+    let account = call
+        .state
+        .as_ref()
+        .and_then(|state| state.get(&bits.address));
+    account.is_some_and(|account| {
+        account.state.is_some()
+            || account
+                .state_diff
+                .as_ref()
+                .is_some_and(|slots| slots.contains_key(&B256::from(bits.slot)))
+    })
+}

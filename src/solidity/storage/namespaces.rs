@@ -1,0 +1,154 @@
+//! Adds the members of ERC-7201 namespaces to a layout. A comment declares a namespace, but only
+//! the assembly that points its struct to a slot decides where it is.
+
+use super::{
+    constants::{evaluate, namespace_slot},
+    derive::Builder,
+};
+use crate::{
+    outline::Owner,
+    syntax::tokens,
+    types::{Definition, NameScope, NamedTypes},
+};
+use alloy::primitives::U256;
+
+const TAG: &str = "@custom:storage-location";
+
+impl<'a> Builder<'_, 'a> {
+    pub(super) fn add_namespaces(&mut self, lineage: Option<&[NameScope<'a>]>) {
+        let names = self.names;
+        for source in names.sources().filter(|source| source.text.contains(TAG)) {
+            let all: Vec<_> = tokens(&source.text).collect();
+            for (index, pair) in all.windows(2).enumerate() {
+                let [(start, "struct"), (_, name)] = *pair else {
+                    continue;
+                };
+                let comments = &source.text[all[..index].last().map_or(0, |(at, _)| *at)..start];
+                // The words of a definition point into the text, which tells namesakes apart.
+                let first_word = all.get(index + 3).map(|(_, word)| word.as_ptr());
+                let declared = names.named(name).find(|(_, definition)| match definition {
+                    Definition::Struct(fields) => {
+                        fields.first().map(|field| field[0].as_ptr()) == first_word
+                    }
+                    _ => false,
+                });
+                if let Some(id) = namespace_id(comments)
+                    && let Some((scope, Definition::Struct(fields))) = declared
+                    && lineage.is_none_or(|lineage| lineage.contains(scope) || is_shared(*scope))
+                {
+                    self.add_namespace(name, id, *scope, fields);
+                }
+            }
+        }
+    }
+
+    fn add_namespace(
+        &mut self,
+        name: &str,
+        id: &str,
+        scope: NameScope<'a>,
+        fields: &[Vec<&'a str>],
+    ) {
+        let (annotated, used) = (namespace_slot(id), slot_in_code(self.names, name, scope));
+        self.layout.warnings.extend(match used {
+            None => Some(format!(
+                "The values of {name} may be wrong: Praline could not confirm that the code uses \
+                 the slot in its erc7201 comment."
+            )),
+            Some(used) => (used != annotated).then(|| {
+                format!(
+                    "The erc7201 comment of {name} names another slot than the code uses. The \
+                     values are from the code’s slot, {used:#x}."
+                )
+            }),
+        });
+        let fields = fields.iter().map(|words| (words.clone(), scope)).collect();
+        for mut member in self.pack(fields, used.unwrap_or(annotated), 0).0 {
+            member.is_unsure = used.is_none();
+            if self
+                .layout
+                .storage
+                .iter()
+                .any(|other| other.label == member.label)
+            {
+                member.label = format!("{name}.{}", member.label);
+            }
+            self.layout.storage.push(member);
+        }
+    }
+}
+
+fn namespace_id(comments: &str) -> Option<&str> {
+    let rest = comments
+        .rsplit_once(TAG)?
+        .1
+        .trim_start()
+        .strip_prefix("erc7201:")?;
+    rest.split(|c: char| c.is_whitespace() || c == '*').next()
+}
+
+/// Returns whether any contract can use a struct: one of a file, an interface or a library.
+fn is_shared(scope: NameScope<'_>) -> bool {
+    let mut contracts = scope.source.contracts.iter();
+    let owner = contracts.find(|(name, _)| scope.contract == Some(name));
+    owner.is_none_or(|(_, start)| scope.source.text[*start..].starts_with("library"))
+}
+
+/// Returns the slot to which a file points a struct, if all its assignments agree on one.
+fn slot_in_code<'a>(names: &NamedTypes<'a>, name: &str, scope: NameScope<'a>) -> Option<U256> {
+    let (source, mut slots) = (scope.source, Vec::new());
+    for function in source
+        .functions
+        .iter()
+        .filter(|function| function.mentions.contains(name))
+    {
+        let words: Vec<_> = tokens(&source.text[function.range.clone()])
+            .map(|it| it.1)
+            .collect();
+        let owner = source
+            .contracts
+            .iter()
+            .rfind(|(_, at)| *at < function.range.start);
+        let contract = owner
+            .filter(|_| function.owner != Owner::File)
+            .map(|(name, _)| &**name);
+        let pointers = words
+            .windows(3)
+            .filter(|three| three[..2] == [name, "storage"]);
+        let values =
+            pointers.filter_map(|three| after(&words, &[three[2], ".", "slot", ":", "="], "}"));
+        slots.extend(values.map(|value| {
+            let local = after(&words, &[value.first()?, "="], ";").filter(|_| value.len() == 1);
+            let scope = NameScope { source, contract };
+            match local.unwrap_or(value) {
+                [getter, "(", ")"] => evaluate(names, &returned_by(names, getter)?, scope),
+                value => evaluate(names, value, scope),
+            }
+        }));
+    }
+    slots.dedup();
+    slots.pop().filter(|_| slots.is_empty())?
+}
+
+/// Returns the words between a sequence and the next `end`.
+fn after<'w, 'a>(words: &'w [&'a str], start: &[&str], end: &str) -> Option<&'w [&'a str]> {
+    let at = words
+        .windows(start.len())
+        .position(|window| window == start)?;
+    words[at + start.len()..].split(|word| *word == end).next()
+}
+
+/// Returns the only expression of a function that nothing overrides.
+fn returned_by<'a>(names: &NamedTypes<'a>, name: &str) -> Option<Vec<&'a str>> {
+    let mut bodies = names.sources().flat_map(|source| {
+        let named = source
+            .functions
+            .iter()
+            .filter(|function| function.name == name);
+        named.map(|function| source.body_tokens(function))
+    });
+    match &bodies.next().filter(|_| bodies.next().is_none())?[..] {
+        [(_, "return"), value @ .., (_, ";"), _] => Some(value.iter().map(|it| it.1).collect()),
+        _ => None,
+    }
+}
