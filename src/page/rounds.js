@@ -1,9 +1,9 @@
 /** Selects one round of each loop in a function's call, and says what each line did in them. */
 
-/** @typedef {{ firstLine: number, lastLine: number, loop: number, parent?: number, executed: number[] }} Round */
+/** @typedef {{ firstLine: number, lastLine: number, loop: number, number: number, parent?: number, executed: number[] }} Round */
 /** @typedef {import('./stepper.js').Slot & { line: number, round?: number }} Assignment */
 /** @typedef {{ executed: number[], failedLine?: number, rounds?: Round[], assignments?: Assignment[] }} Code */
-/** @typedef {Round & { all: number[], at: number }} Loop its selected round, which is `all[at]` */
+/** @typedef {Round & { all: number[], numbers: number[], at: number }} Loop its selected round, which is `all[at]` */
 
 /** @type {(code: Code, round?: number) => Map<number, number>} by loop, a round and those around it */
 export function choiceOf({ rounds = [] }, round) {
@@ -20,12 +20,11 @@ export function loopsOf(code, choice, parent) {
   const inside = [...rounds.keys()].filter((at) => rounds[at].parent === parent);
   return [...new Set(inside.map((at) => rounds[at].loop))].flatMap((loop) => {
     const all = inside.filter((at) => rounds[at].loop === loop);
-    const isFatal =
-      covers(rounds[all[0]], failedLine) &&
-      choiceOf(code, rounds.length - 1).get(loop) === all.at(-1);
     const chosen = all.indexOf(choice.get(loop) ?? -1);
-    const at = chosen >= 0 ? chosen : isFatal ? all.length - 1 : 0;
-    return [{ ...rounds[all[at]], all, at }, ...loopsOf(code, choice, all[at])];
+    // The last round has failed, or has left the values that the failed line has read.
+    const at = chosen >= 0 ? chosen : failedLine ? all.length - 1 : 0;
+    const numbers = all.map((index) => rounds[index].number);
+    return [{ ...rounds[all[at]], all, numbers, at }, ...loopsOf(code, choice, all[at])];
   });
 }
 
@@ -37,9 +36,10 @@ export function lineIn(code, loops, line) {
   const around = loops.filter((loop) => covers(loop, line));
   const own = code.assignments?.filter((one) => one.line === line) ?? [];
   let shown = own.filter(({ round }) => round === undefined);
-  for (const { all, at } of around) {
+  for (const { all, numbers, at } of around) {
     // A counter enters a later round with the value that the round before has left.
-    const earlier = at ? own.filter(({ round }) => round === all[at - 1]) : [];
+    const follows = numbers[at - 1] === numbers[at] - 1;
+    const earlier = follows ? own.filter(({ round }) => round === all[at - 1]) : [];
     const carried = (/** @type {Assignment} */ one) =>
       earlier.findLast(({ name }) => name === one.name);
     shown = shown.flatMap((one) => (at ? (carried(one) ?? []) : one));

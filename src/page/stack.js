@@ -8,6 +8,8 @@ import { fileName, isLibrary, wanted } from './source.js';
 
 /** @typedef {{ firstLine: number, lines: string[] }} Excerpt */
 /** @typedef {{ contract?: string, function?: string, file?: string, line?: number, address?: string, mocked?: boolean, excerpt?: Excerpt }} Frame */
+/** @typedef {{ name: string, value: string, note: string, input: boolean, writer?: { transactionHash?: string } }} CheckedValue */
+/** @typedef {{ statement: string | null, values: CheckedValue[], truncated: boolean }} Check */
 
 const FRAMES_MAX = 50;
 
@@ -37,15 +39,24 @@ function frameRow(frame) {
   return html`<li><i>at</i> ${link}${mocked && html` <small class="kind mocked">mocked</small>`}</li>`;
 }
 
+/** @param {Check} [check] */
+function checkView(check) {
+  if (!check) return null;
+  const rows = check.values.map(({ name, value, note, input, writer }) => html`<tr><th scope="row" class=${input ? 'input' : null}>${name}</th>
+    <td>${value} <span class="quiet">${writer?.transactionHash ? html`<a href="#/tx/${writer.transactionHash}">${note}</a>` : note}</span></td></tr>`);
+  return html`<table class="values check"><caption>Why it failed${check.statement && html`: <code>${check.statement}</code>`}</caption>
+    ${rows}${check.truncated && html`<tr><th scope="row">…</th><td></td></tr>`}</table>`;
+}
+
 /**
  * Shows the innermost line of the project with the lines around it, and the functions that led to it.
  *
- * @param {{ frames: Frame[] }} [stack]
+ * @param {{ frames: Frame[], check?: Check }} [stack]
  */
 export function stackTrace(stack, withExcerpt = true) {
   const frames = stack?.frames.slice(0, FRAMES_MAX) ?? [];
   const origin = frames.find(({ file }) => file);
-  if (!stack || !origin) return null;
+  if (!stack || !origin) return checkView(stack?.check);
   const own = frames.find(({ file }) => file && !isLibrary(file));
   /** @param {Frame} frame */
   const isFolded = ({ file }) => Boolean(own && isLibrary(file));
@@ -57,7 +68,7 @@ export function stackTrace(stack, withExcerpt = true) {
     <summary>${functionOf(run[0])}${run.length > 1 && ` and ${plural(run.length - 1, 'more frame')}`} in ${run.length > 1 ? 'libraries' : 'a library'}</summary>
     <ol>${run.map(frameRow)}</ol>${run.includes(origin) && excerptOf(origin)}
   </details></li>`;
-  return html`<div class="stack">${withExcerpt && excerptOf(own ?? origin)}
+  return html`<div class="stack">${withExcerpt && excerptOf(own ?? origin)}${checkView(stack.check)}
     <ol aria-label="Stack trace">${runs.map((run) => (isFolded(run[0]) ? folded(run) : frameRow(run[0])))}
       ${stack.frames.length > FRAMES_MAX && html`<li>… ${stack.frames.length - FRAMES_MAX} more</li>`}</ol>
   </div>`;

@@ -9,16 +9,16 @@ import { layoutAt, NO_LAYOUT } from './names.js';
 import { addressLink, shown } from './parts.js';
 import { choiceOf, lineIn, loopsOf } from './rounds.js';
 import { fileName } from './source.js';
-import { lengthAt, partOf } from './storage/places.js';
-import { otherPlace, SlotNames } from './storage/slots.js';
+import { partOf } from './storage/places.js';
+import { placesIn, readPlace } from './storage/slots.js';
 import { pathView, valueView } from './storage/values.js';
-import { callLine, consoleLine, logLine, participants, workerOf } from './trace.js';
+import { callLine, consoleLine, logLine, workerOf } from './trace.js';
 
 /** @typedef {{ name: string, type: string, value?: unknown, unknown?: string }} Slot */
 /** @typedef {{ path: string, text: string, dependency?: boolean }} Source */
 /** @typedef {Record<string, any> & { id: number, parent?: Row, children: Row[] }} Row a row of the RPC method, with its relatives */
 
-const KEYS = 60; // that are tried in mappings
+const READS_MAX = 100;
 const LINES_IN_VIEW = 20;
 let count = 0;
 
@@ -51,8 +51,8 @@ function linked(listed) {
   });
   // A proxy that only passes its input on shares a row with its implementation.
   for (const row of rows.filter(({ kind }) => kind === 'call').reverse()) {
-    const { children, code } = workerOf(row);
-    Object.assign(row, { children, code });
+    const { children, code, reads } = workerOf(row);
+    Object.assign(row, { children, code, reads });
     for (const child of children) child.parent = row;
   }
   /** @type {(row: Row) => Row[]} */
@@ -69,8 +69,6 @@ const slotList = (slots) => slots.map((slot, at) => html`${at ? ', ' : ''}${slot
 export class Stepper {
   /** @type {Map<Row, boolean>} what the user has folded or unfolded */
   #unfolded = new Map();
-  /** @type {Map<object, SlotNames>} by layout */
-  #names = new Map();
   /** @type {Row | undefined} */
   #selected;
   /** @type {Map<number, number>} the round of each loop in the source that is shown */
@@ -183,31 +181,40 @@ export class Stepper {
     if (row.kind === 'event') return html`${label} ${logLine(row)}`;
     if (row.kind === 'write') return html`${label} ${this.#written(row)}`;
     if (row.kind === 'selfdestruct') return html`${label} ${money(row.value)} to ${addressLink(row.to)}`;
-    return html`${label} ${row.contract && `${row.contract}.`}<b>${row.function}</b>${row.kind === 'function' && !row.twins && html`<span class="args">(${slotList(row.arguments)})</span>`}${row.results?.length > 0 && html` <span class="returned">${slotList(row.results)}</span>`}${row.failed && html` <small class="kind mocked">failed</small>`}`;
+    return html`${label} ${row.contract && `${row.contract}.`}<b>${row.function}</b>${row.kind === 'function' && !row.twins && row.function !== 'constructor' && html`<span class="args">(${slotList(row.arguments)})</span>`}${row.results?.length > 0 && html` <span class="returned">${slotList(row.results)}</span>`}${row.failed && html` <small class="kind mocked">failed</small>`}`;
   }
 
   /**
-   * Names slots by the code that writes them, which can change within an upgrade. A library has no variables, so its caller is next.
+   * Returns the places of a write or a read. The node has named them, unless only the page has the artifact.
    *
-   * @type {(frame: Row, slot: bigint) => SlotNames}
+   * @type {(access: Record<string, any>) => import('./storage/places.js').Place[]}
    */
-  #namesIn(frame, slot) {
-    const layout = (frame.to && layoutAt(frame.to, contractThen(frame.to))) ?? NO_LAYOUT;
-    const names = this.#names.get(layout) ?? new SlotNames(layout, [...participants(this.rows[0])].slice(0, KEYS)).learn(this.preimages);
-    this.#names.set(layout, names);
-    return /DELEGATECALL|CALLCODE/.test(frame.type) && !names.placesAt(slot).length ? this.#namesIn(frame.frame, slot) : names;
+  #placesOf(access) {
+    access.named ??= access.places.map(readPlace);
+    const contract = contractThen(access.address);
+    const layout = access.named[0].isBare && !access.isAsked && contract.hasCode && !contract.name && layoutAt(access.address, contract);
+    if (layout) {
+      access.isAsked = true;
+      placesIn(layout, [access.slot], this.preimages).then(([named]) => Object.assign(access, { named }) && redraw(), () => {});
+    }
+    return access.named;
   }
 
   /** @param {Row} row */
-  #written({ address, frame, ...words }) {
-    const names = this.#namesIn(frame, BigInt(words.slot));
-    const { layout } = names;
-    const [slot, before, after] = [words.slot, words.before ?? 0, words.after].map(BigInt);
-    const named = names.placesAt(slot).map((place) => (place.type.encoding === 'dynamic_array' ? lengthAt(place) : place));
-    const changed = named.filter((place) => partOf(before, place) !== partOf(after, place));
-    if (before === after && named.length > 1) return html`slot ${String(slot)}, unchanged`;
-    const places = changed.length ? changed : named.length && before === after ? named : [otherPlace(layout, slot)];
-    return places.map((place, at) => html`${at ? ', ' : ''}${pathView(layout, place)}: ${words.before ? valueView(address, place, before) : '?'} → ${valueView(address, place, after)}`);
+  #written(row) {
+    const [slot, before, after] = [row.slot, row.before ?? 0, row.after].map(BigInt);
+    const named = this.#placesOf(row);
+    const places = named.filter((place) => partOf(before, place) !== partOf(after, place) || (before === after && named.length === 1));
+    if (!places.length) return before === after ? html`slot ${String(slot)}, unchanged` : row.text.replace('write ', '');
+    return places.map((place, at) => html`${at ? ', ' : ''}${pathView(NO_LAYOUT, place)}: ${row.before ? valueView(row.address, place, before) : '?'} → ${valueView(row.address, place, after)}`);
+  }
+
+  /** Lists the last reads, which matter most for a failure. @param {Row} row */
+  #reads({ reads = [] }) {
+    const rows = reads.slice(-READS_MAX).flatMap((/** @type {any} */ read) => this.#placesOf(read).map((place) =>
+      html`<tr><th scope="row">${pathView(NO_LAYOUT, place)}</th><td>${valueView(read.address, place, BigInt(read.word))}</td></tr>`));
+    return rows.length > 0 && html`<table class="values reads">
+      <caption>Read from storage${reads.length > READS_MAX && ` (the last ${READS_MAX} of ${grouped(reads.length)} slots)`}</caption>${rows}</table>`;
   }
 
   /**
@@ -217,7 +224,7 @@ export class Stepper {
    */
   #source(row) {
     const code = row.code ?? row.parent?.code;
-    if (!code) return html`<li class="step"><p class="quiet">Praline does not know the source of this row.</p></li>`;
+    if (!code) return html`<li class="step"><p class="quiet">Praline does not know the source of this row.</p>${this.#reads(row)}</li>`;
     const { path, text } = this.sources[code.source];
     const lines = text.split('\n').slice(code.firstLine - 1, code.lastLine);
     const indent = new RegExp(`^\\s{0,${Math.max(0, lines[0].search(/\S/))}}`);
@@ -240,17 +247,21 @@ export class Stepper {
       ${unknown.map((slot) => html`<p class="quiet">The value of <code>${slot.name || slot.type}</code> is not shown, because ${slot.unknown}.</p>`)}
       ${row.twins && html`<p class="quiet">${row.twins.join(' and ')} compile to the same code, so Praline cannot tell which of them ran. This is the source of the caller.</p>`}
       ${code.noLocals && html`<p class="quiet">${code.noLocals}</p>`}
-    </figure></li>`;
+    </figure>${this.#reads(row)}</li>`;
   }
 
   /** @param {import('./rounds.js').Loop} loop */
-  #rounds({ loop, all, at }) {
+  #rounds({ loop, all, at, numbers }) {
+    const total = numbers[numbers.length - 1];
     const choose = (/** @type {number} */ wanted) => this.#choice.set(loop, all[wanted]) && redraw();
     const type = (/** @type {{ target: HTMLInputElement }} */ { target }) => {
-      target.value = String(Math.max(1, Math.min(all.length, parseInt(target.value) || at + 1)));
-      choose(Number(target.value) - 1);
+      // A round from the middle of a long loop leads to the next one that the tree has.
+      const wanted = Math.min(total, parseInt(target.value) || numbers[at]);
+      const nearest = numbers.findIndex((number) => number >= wanted);
+      target.value = String(numbers[nearest]);
+      choose(nearest);
     };
     // The field belongs to no form, so that Enter does not send the transaction that is being traced.
-    return html`<span class="rounds"><button type="button" class="plain" aria-label="Previous round" ?disabled=${!at} @click=${() => choose(at - 1)}>‹</button>round <input form="none" aria-label="Round" inputmode="numeric" .style=${`width: ${String(all.length).length + 1}ch`} .value=${at + 1} @change=${type} /> of ${all.length}<button type="button" class="plain" aria-label="Next round" ?disabled=${at === all.length - 1} @click=${() => choose(at + 1)}>›</button></span>`;
+    return html`<span class="rounds"><button type="button" class="plain" aria-label="Previous round" ?disabled=${!at} @click=${() => choose(at - 1)}>‹</button>round <input form="none" aria-label="Round" inputmode="numeric" .style=${`width: ${String(total).length + 1}ch`} .value=${numbers[at]} @change=${type} /> of ${total}<button type="button" class="plain" aria-label="Next round" ?disabled=${at === all.length - 1} @click=${() => choose(at + 1)}>›</button></span>`;
   }
 }

@@ -4,8 +4,8 @@ import { bytesOf, encode, keccak } from '../abi.js';
 
 /** @typedef {import('./layout.js').Layout} Layout */
 /** @typedef {import('./layout.js').Type} Type */
-/** @typedef {string | { key: string, type: Type }} Step a name, `.member` or `[3]`; or a mapping key, as the hex digits that are hashed */
-/** @typedef {{ slot: bigint, offset: number, type: Type, path: Step[] }} Place */
+/** @typedef {string | { key: string, type: Type, mapping?: string, constant?: string }} Step a name, `.member` or `[3]`; or a mapping key, as the hex digits that are hashed */
+/** @typedef {{ slot: bigint, offset: number, type: Type, path: Step[], isBare?: boolean }} Place */
 
 /** @type {Type} */
 export const RAW = { label: '', numberOfBytes: 32 };

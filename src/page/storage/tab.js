@@ -10,7 +10,6 @@ import { action, addressLink, gap, live, rpcUrl, trouble, whenLoaded } from '../
 import { call } from '../rpc.js';
 import { sh } from '../shell.js';
 import { membersAt, placeOf } from './places.js';
-import { otherPlace } from './slots.js';
 import { listOf, StorageTable } from './table.js';
 import { layoutHint } from './values.js';
 import { Writes } from './writes.js';
@@ -90,7 +89,7 @@ export function storageOf(address) {
     const { writes } = table;
     if (!writes.isBusy) update(answers.version);
     const { value: place, error } = wanted ? found(answers.version) : {};
-    const others = [...writes.others].sort((a, b) => (a < b ? -1 : 1));
+    const others = [...writes.others.values()].sort((a, b) => (a.slot < b.slot ? -1 : 1));
     return html`${error ? trouble(error) : place && table.view('Result', listOf([place], true))}
       ${contract.proxy && html`<p class="quiet">The variables are declared by ${addressLink(contract.proxy.implementation)}. The values are stored at this address.
         ${Number(block) < forkBlock && html`<b>This is the current implementation. Before the fork, the proxy may have used a different one.</b>`}</p>`}
@@ -98,7 +97,7 @@ export function storageOf(address) {
       ${completeness(writes)}
       ${layout.storage.length > 0 && table.view('Variable', listOf(membersAt(layout), true))}
       ${layout.isComplete && !layout.storage.length && html`<p class="quiet older">This contract declares no storage variables.</p>`}
-      ${others.length > 0 && table.view('Other written slots', { count: BigInt(others.length), at: (index) => otherPlace(layout, others[index]) })}
+      ${others.length > 0 && table.view('Other written slots', { count: BigInt(others.length), at: (index) => others[index] })}
       ${layout.isDerived && layout.storage.length > 0 && html`<p class="quiet older">The artifact has no <code>storageLayout</code>, so this layout is derived from the sources.</p>`}
       ${layoutHint(known)}`;
   }

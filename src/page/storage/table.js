@@ -29,7 +29,7 @@ export class StorageTable {
   /** @param {import('./writes.js').Writes} writes */
   constructor(writes) {
     this.writes = writes;
-    this.layout = writes.names.layout;
+    this.layout = writes.layout;
   }
 
   /** @type {(slot: bigint) => Promise<bigint>} */
@@ -90,7 +90,7 @@ export class StorageTable {
     });
     if (type.members) return { value: `${type.members.length} ${type.members.length === 1 ? 'field' : 'fields'}`, children: listOf(membersAt(layout, place), true) };
     if (type.encoding === 'mapping') {
-      const keys = [...(this.writes.names.keys.get(slot) ?? [])].sort();
+      const keys = [...(this.writes.keys.get(slot) ?? [])].sort();
       return { value: `${grouped(keys.length)} ${keys.length === 1 ? 'entry' : 'entries'} found`, children: { count: BigInt(keys.length), at: (index) => entryAt(layout, place, keys[index]) } };
     }
     if (type.base && type.encoding !== 'dynamic_array') return items(fixedLength(type));

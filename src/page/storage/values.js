@@ -33,7 +33,7 @@ function stepView(layout, step, variable) {
     if (abiType === 'bool') return String(value > 0n);
     if (abiType.startsWith('int')) return String(BigInt.asIntN(256, value));
     if (abiType === 'bytes32' && !value && variable === '_roles') return 'DEFAULT_ADMIN_ROLE';
-    if (abiType.startsWith('bytes')) return constantName(layout, value) ?? hex(key.slice(0, 2 * Number(type.numberOfBytes)));
+    if (abiType.startsWith('bytes')) return step.constant ?? constantName(layout, value) ?? hex(key.slice(0, 2 * Number(type.numberOfBytes)));
     return type.choices?.[Number(value)] ?? (value < 10n ** 24n ? String(value) : hex(key));
   };
   return html`<span class="key">[${keyView()}]</span>`;

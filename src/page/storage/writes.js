@@ -6,7 +6,7 @@
 import { quantity } from '../chain.js';
 import { redraw } from '../draw.js';
 import { call } from '../rpc.js';
-import { SlotNames } from './slots.js';
+import { placesIn } from './slots.js';
 
 /** @typedef {{ first: number, last: number, hashes: string[] }} Range blocks to search, and transactions from later blocks to replay */
 
@@ -24,8 +24,10 @@ const headerOf = (block) => call('eth_getBlockByNumber', block, false);
 export class Writes {
   /** @type {Set<bigint>} */
   #slots = new Set();
-  /** @type {Set<bigint>} the written slots that belong to no variable */
-  others = new Set();
+  /** @type {Map<bigint, import('./places.js').Place>} the written slots that belong to no variable */
+  others = new Map();
+  /** @type {Map<bigint, Set<string>>} the keys that have led to a slot, by the slot of their mapping */
+  keys = new Map();
   /** @type {Range[]} the remaining work, oldest first */
   #ranges = [];
   /** @type {{ number: string, hash: string } | undefined} the newest block that the search covers */
@@ -51,7 +53,7 @@ export class Writes {
     this.address = address;
     this.block = block;
     this.forkBlock = forkBlock;
-    this.names = new SlotNames(layout);
+    this.layout = layout;
   }
 
   get hasMore() {
@@ -65,7 +67,7 @@ export class Writes {
       if (!head || head.hash === this.#head?.hash) return;
       if (this.#head && (await headerOf(this.#head.number))?.hash !== this.#head.hash) {
         [this.#head, this.#ranges, this.#slots] = [undefined, [], new Set()];
-        Object.assign(this, { names: new SlotNames(this.names.layout), others: new Set(), replayed: 0, problem: '', hasCreation: false });
+        Object.assign(this, { keys: new Map(), others: new Map(), replayed: 0, problem: '', hasCreation: false });
       }
       // On a pruned chain, the earliest block has transactions, too.
       const first = Number(this.#head?.number ?? this.forkBlock ?? Number((await headerOf('earliest')).number) - 1) + 1;
@@ -129,13 +131,16 @@ export class Writes {
   /** @param {string} hash */
   async #replay(hash) {
     const { prestateTracer: { pre, post }, keccak256PreimageTracer: preimages } = await call('debug_traceTransaction', hash, TRACER);
-    const slots = Object.keys({ ...pre[this.address]?.storage, ...post[this.address]?.storage }).map(BigInt);
-    const unnamed = slots.filter((slot) => !this.#slots.has(slot) || this.others.has(slot));
-    if (unnamed.length) this.names.learn(preimages);
-    for (const slot of unnamed) {
-      this.#slots.add(slot);
-      if (this.names.placesAt(slot).length) this.others.delete(slot);
-      else this.others.add(slot);
+    const slots = Object.keys({ ...pre[this.address]?.storage, ...post[this.address]?.storage });
+    const unnamed = slots.filter((slot) => !this.#slots.has(BigInt(slot)) || this.others.has(BigInt(slot)));
+    for (const [place] of unnamed.length ? await placesIn(this.layout, unnamed, preimages) : []) {
+      if (!place.isBare) this.others.delete(place.slot);
+      else if (!this.#slots.has(place.slot)) this.others.set(place.slot, place);
+      this.#slots.add(place.slot);
+      for (const step of place.path) {
+        if (typeof step === 'string' || !step.mapping) continue;
+        this.keys.set(BigInt(step.mapping), (this.keys.get(BigInt(step.mapping)) ?? new Set()).add(step.key));
+      }
     }
     this.replayed++;
   }

@@ -56,10 +56,11 @@ test('a failed estimate opens at its line, after another contract has taken its 
   await node.program.until(new RegExp(`Debug: ${page.url()}`, 'g'));
   await shows('.failure', 'TooRisky(amount 2000, limit 1070)');
   await shows('.stack li', 'Lender._check');
+  await shows('.check tr', '2000', '1070');
   await shows('.trace .write', 'debt[Account 0]: 0 → 2000');
   await shows('.trace [aria-current]', '(asset milk, units 40)], risk Risk.High)');
   await shows('.trace .dependency', 'Math.min');
-  await shows('.local', 'limit = 1070', 'pledge = (asset cocoa, units 12)');
+  await shows('.local', 'limit = 1070', 'pledge = (asset milk, units 40)');
   await shows('.step .here', 'revert TooRisky');
   assert.equal(await count('.step .run', 'revert'), 0);
   await page.locator('.trace b', { hasText: 'priceOf' }).last().click();
@@ -82,6 +83,11 @@ test('the debugger is accessible in both themes, and its buttons stay in view on
   assert.equal((await page.getByRole('toolbar').boundingBox()).y, 0);
   assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 390);
   await page.setViewportSize({ width: 1280, height: 900 });
+});
+
+test('a selected call lists what it has read from storage', async () => {
+  await page.keyboard.press('o');
+  await shows('.reads tr', /debt\[Account 0\]\s*0/);
 });
 
 test('a failure that the node does not have has expired', async () => {

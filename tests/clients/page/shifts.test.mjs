@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { layoutOf } from '../../../src/page/storage/layout.js';
+import { layoutOf } from './layouts.mjs';
 import { shiftsBetween } from '../../../src/page/storage/shifts.js';
 
 const layout = (body) =>
@@ -38,8 +38,8 @@ for (const [name, before, after, expected = ''] of [
   ['a shifted namespace', space('uint a;'), space('uint b; uint a;'), 'replaced b,moved a'],
   ['another namespace', space('uint a;'), space('uint a;', 'a.c'), 'moved a'],
 ]) {
-  test(`${name}: ${expected || 'no warning'}`, () => {
-    const [old, next] = [before, after].map(layout);
+  test(`${name}: ${expected || 'no warning'}`, async () => {
+    const [old, next] = await Promise.all([before, after].map(layout));
     assert.ok(old.storage.length && next.storage.length);
     const shifts = shiftsBetween(old, next).map(({ kind, now }) => `${kind} ${now.path.join('')}`);
     assert.equal(shifts.join(), expected);

@@ -1,9 +1,9 @@
-// What the page reads from Solidity's text: tokens, and storage layouts, which must be the compiler's.
+// What the page and the node read from Solidity's text: tokens, and storage layouts, which must be the compiler's.
 
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import solc from 'solc';
-import { layoutOf } from '../../../src/page/storage/layout.js';
+import { layoutOf } from './layouts.mjs';
 import { linesOf } from '../../../src/page/solidity.js';
 
 /** The example of ERC-7201. */
@@ -24,7 +24,7 @@ test('strings and comments hide each other, also across lines and in an excerpt'
   assert.equal(linesOf(odd).map((line) => line.map(({ text }) => text).join('')).join('\n'), odd);
 });
 
-test('a namespace is laid out as the compiler lays out its struct', () => {
+test('a namespace is laid out as the compiler lays out its struct', async () => {
   const text = `type Price is uint96;
     interface IThing {}
     library Other { struct Pair { uint256 a; uint256 b; uint256 c; } }
@@ -50,26 +50,26 @@ test('a namespace is laid out as the compiler lays out its struct', () => {
     while (inner.value) inner = types[inner.value];
     return [label, BigInt(slot) - root, offset, Number(types[type].numberOfBytes), shapeOf(types, inner.members ?? [])];
   });
-  const read = layoutOf({ sources: [{ text }] });
+  const read = await layoutOf({ sources: [{ text }] });
   assert.deepEqual(shapeOf(read.types, read.storage, ROOT), shapeOf(compiled.types, compiled.types[compiled.storage[0].type].members));
 });
 
-test('nothing after a member of unknown size is named, and a taken name gets that of its struct', () => {
+test('nothing after a member of unknown size is named, and a taken name gets that of its struct', async () => {
   const layout = { storage: [{ label: 'total', slot: '0', offset: 0, type: 'uint' }], types: {} };
   for (const unknown of ['Unknown', 'uint8[SIZE]', 'Twice', 'Loop']) {
     const text = `library A { struct Twice { bool a; } } library B { struct Twice { uint a; uint b; } } struct Loop { Loop again; }
       ${NOTE}
       struct S { uint total; mapping(uint => Unknown) map; ${unknown} x; uint y; }`;
-    assert.deepEqual(layoutOf({ storageLayout: layout, sources: [{ text }] }).storage.map(({ label }) => label), ['total', 'S.total', 'map'], unknown);
+    assert.deepEqual((await layoutOf({ storageLayout: layout, sources: [{ text }] })).storage.map(({ label }) => label), ['total', 'S.total', 'map'], unknown);
   }
 });
 
-test('a constant names its slot', () => {
+test('a constant names its slot', async () => {
   const slot = `0x${ROOT.toString(16)}`;
-  assert.deepEqual([...layoutOf({ sources: [{ text: `bytes32 private constant GUARD =\n ${slot};` }] }).constants], [[ROOT, 'GUARD']]);
+  assert.deepEqual([...(await layoutOf({ sources: [{ text: `bytes32 private constant GUARD =\n ${slot};` }] })).constants], [[ROOT, 'GUARD']]);
 });
 
-test('a layout that is derived from the sources is the compiler’s', () => {
+test('a layout that is derived from the sources is the compiler’s', async () => {
   const sources = [
     { path: 'src/Main.sol', text: `import {Main as Base, Root} from "../lib/Main.sol";
       uint constant ROWS = 2;
@@ -88,43 +88,44 @@ test('a layout that is derived from the sources is the compiler’s', () => {
   const { contracts, errors } = JSON.parse(solc.compile(JSON.stringify(input)));
   assert.ok(contracts, JSON.stringify(errors));
   const shapeOf = ({ storage, types }) => storage.map(({ label, slot, offset, type }) => [label, slot, offset, Number(types[type].numberOfBytes)]);
-  const derived = layoutOf({ name: 'Main', sources });
+  const derived = await layoutOf({ name: 'Main', sources });
   assert.deepEqual(shapeOf(derived), shapeOf(contracts['src/Main.sol'].Main.storageLayout));
   assert.ok(derived.isComplete);
 });
 
-test('a derived layout stops where it would have to guess', () => {
+test('a derived layout stops where it would have to guess', async () => {
   for (const [text, labels] of [
     ['contract A is Missing { uint a; }', []],
     ['contract A layout at 2**200 { uint a; }', []],
     ['contract A { uint a; function () external hook; uint b; }', ['a']],
     ['contract A { uint a; uint[8 / 2] list; uint b; }', ['a']],
   ]) {
-    const { storage, isComplete } = layoutOf({ name: 'A', sources: [{ text }] });
+    const { storage, isComplete } = await layoutOf({ name: 'A', sources: [{ text }] });
     assert.deepEqual([storage.map(({ label }) => label), isComplete], [labels, false], text);
   }
 });
 
-test('a namespace lies where its code puts it, or is marked as unsure', () => {
+test('a namespace lies where its code puts it, or is marked as unsure', async () => {
   const formula = 'keccak256(abi.encode(uint256(keccak256("example.main")) - 1)) & ~bytes32(uint256(0xff))';
   for (const [value, slot, warning] of [[`0x${ROOT.toString(16)}`, ROOT], [formula, ROOT], ['0x1200', 0x1200n, /another slot/], ['sha256("a")', ROOT, /may be wrong/]]) {
     const text = `contract Main { ${NOTE}
       struct S { uint total; }
       bytes32 constant AT = ${value};
       function s() private pure returns (S storage $) { bytes32 slot = AT; assembly { $.slot := slot } } }`;
-    const { storage, warnings } = layoutOf({ sources: [{ text }] });
+    const { storage, warnings } = await layoutOf({ sources: [{ text }] });
     assert.equal(BigInt(storage[0].slot), slot, value);
     assert.match(warnings.join(), warning ?? /^$/);
   }
 });
 
-test('a struct that an import does not list is not taken for its namesake', () => {
+test('a struct that an import does not list is not taken for its namesake', async () => {
   const sources = Object.entries({
     'Market.sol': 'import {IOracle} from "./Oracle.sol"; import "./Base.sol"; contract Market { uint first; Config config; uint debt; }',
     'Oracle.sol': 'interface IOracle {} struct Config { uint a; uint b; }',
     'Base.sol': 'import {Config} from "./Types.sol";',
     'Types.sol': 'struct Config { uint a; }',
   }).map(([path, text]) => ({ path, text }));
-  const { storage, isComplete } = layoutOf({ name: 'Market', sources });
-  assert.deepEqual([storage.map(({ label }) => label), isComplete], [['first'], false]);
+  const { storage, isComplete } = await layoutOf({ name: 'Market', sources });
+  assert.deepEqual([storage.map(({ label }) => label), isComplete], [['first', 'config', 'debt'], true]);
+  assert.equal(storage[2].slot, '2');
 });
