@@ -65,7 +65,7 @@ step web3-own                turns   alone             50 "$clients pip retry"  
 step arm64                   weekly  alone           3000 "$projects pip +rust"             scripts/test_system.sh arm64
 step windows                 weekly  alone           3000 "$projects pip arm64 +rust"       test_windows
 step pauses                  weekly  alone           1200 "$clients proxy +rust ~linux"     test_with_pauses
-step instructions            weekly  alone           3600 '+rust ~valgrind'                 env PRALINE= scripts/bench.sh --instructions
+step instructions            weekly  alone           3600 "+rust ~valgrind $projects"       env PRALINE= scripts/bench.sh --instructions
 step sweeps                  weekly  alone            600 'build +rust'                     test_whole_simulator
 
 step fork-seeds              weekly  shared           190 'build +rust'                     test_fork_seeds
@@ -216,8 +216,8 @@ test_folder() {
 }
 
 test_drop_in() {
-    test_files drop-in.test.mjs stacks/test.mjs stacks/{lines,profile,remembered,sourcify,failures,vitest}.test.mjs \
-        coverage/{accuracy,values}.test.mjs guides/test.mjs
+    test_files drop-in.test.mjs stacks/test.mjs stacks/{lines,profile,remembered,sourcify,failures,why,vitest}.test.mjs \
+        coverage/{accuracy,values,checks}.test.mjs guides/test.mjs
 }
 
 test_stand_ins() { scripts/npm_install.sh tests/npm/ganache && test_files ../npm/ganache/{api,install,members,runners}.test.mjs; }
@@ -248,7 +248,8 @@ test_accuracy() {
     local -x PRALINE_COVERAGE_BUILDS=plain,optimizer,viaIR
     PRALINE_COVERAGE_SETS=tokens,governance,uniswap,accounts,solady,morpho,drawn-1,drawn-26,drawn-30,drawn-89 \
         PRALINE_COVERAGE_ROUNDS=4 test_files coverage/{accuracy,values}.test.mjs &&
-        PRALINE_COVERAGE_SETS=pools,misleading,variables-2,variables-9,variables-11,flow-1142 test_files coverage/values.test.mjs
+        PRALINE_COVERAGE_SETS=pools,misleading,variables-2,variables-9,variables-11,flow-1142 test_files coverage/values.test.mjs &&
+        PRALINE_COVERAGE_SETS=tokens,uniswap,morpho,solady,pools,governance test_files coverage/checks.test.mjs
 }
 
 test_endurance() {

@@ -57,7 +57,7 @@ export async function cached(/** @type {string} */ key, /** @type {() => Promise
 }
 
 /**
- * Returns the output of a compiler beside a file, with the code of its contracts; without `settings`, the syntax trees. It is cached.
+ * Returns the output of a compiler beside a file, with the code of its contracts; without `settings`, the syntax trees and layouts. It is cached.
  *
  * @param {{file: string, solc: string, created: string[]}} set `created` has the other files whose contracts are deployed
  * @param {Sources} sources
@@ -68,7 +68,7 @@ export async function compile({ file, solc: name, created }, sources, settings) 
   const { version } = JSON.parse(readFileSync(join(dirname(solc), 'package.json'), 'utf8'));
   const codes = ['bytecode', 'deployedBytecode'].flatMap((code) => [`evm.${code}.object`, `evm.${code}.sourceMap`]);
   const wanted = [basename(file), ...created].map((path) => [path, { '*': ['abi', 'metadata', ...codes] }]);
-  const outputSelection = settings ? Object.fromEntries(wanted) : { '*': { '': ['ast'] } };
+  const outputSelection = settings ? Object.fromEntries(wanted) : { '*': { '': ['ast'], '*': ['storageLayout'] } };
   const texts = Object.fromEntries(Object.entries(sources).map(([path, content]) => [path, { content }]));
   const input = JSON.stringify({ language: 'Solidity', sources: texts, settings: { ...settings, outputSelection } });
   const output = await cached(version + input, () => run(solc, input));

@@ -14,6 +14,7 @@ const SETS = {
   merged: { file: 'Merged.sol', calls: 12, isSmall: true, isExact: true },
   misleading: { file: 'Misleading.sol', calls: 60, isSmall: true, isExact: true },
   governance: { file: 'Governance.sol' },
+  checks: { file: 'Checks.sol', isSmall: true },
   // Uniswap's only package with the pool's source links its libraries. On Ethereum they are internal.
   uniswap: {
     file: 'npm/Uniswap.sol',

@@ -10,6 +10,7 @@ import { compile, publicationOf, sourcesOf } from './build.mjs';
 import { callsOf, contractsOf } from './calls.mjs';
 import { faultsIn } from './facts.mjs';
 import { withLogs } from './logged.mjs';
+import { minimumsOf } from './minimums.mjs';
 import { FLAGS, recordingOf, sendAll } from './recording.mjs';
 import { factsOfTrees } from './rows.mjs';
 import { FALSELY_COVERED_MAX } from './score.mjs';
@@ -22,28 +23,26 @@ const sets = (
 const builds = (env.PRALINE_COVERAGE_BUILDS ?? 'plain,optimizer').split(',');
 const seed = env.PRALINE_COVERAGE_SEED ?? '1';
 
-/** For each kind of fact, the percentage that must be shown in each of the builds. */
 const BUILDS = ['plain', 'optimizer', 'viaIR'];
+/** The percentages for a set without its own. A list ends before the builds that may show none. */
 const SHOWN_MIN = {
   frames: [90, 90, 90],
-  // The functions behind user-defined operators have no rows.
   names: [90, 50, 25],
   arguments: [90, 90, 10],
-  results: [90, 80, 0],
-  compounds: [90, 80, 0],
-  types: [0, 0, 0],
-  enums: [50, 50, 0],
+  results: [90, 80],
+  compounds: [90, 80],
+  types: [90],
+  enums: [50, 50],
   marks: [90, 80, 50],
   lines: [90, 70, 20],
   // With `viaIR`, reverts without data of their own share their code, which has no line.
   'failed lines': [80, 50, 15],
-  rounds: [80, 0, 0],
-  'marks of rounds': [90, 0, 0],
-  'round indexes': [0, 0, 0],
-  locals: [90, 0, 0],
-  // Fields that are assigned as the parts of a tuple are not shown.
-  'compound locals': [50, 0, 0],
-  'locals of assembly': [50, 0, 0],
+  rounds: [80],
+  'marks of rounds': [90],
+  'round indexes': [90],
+  locals: [90],
+  'compound locals': [50],
+  'locals of assembly': [50],
 };
 /** These may be wrong as often as coverage. No other fact may ever be wrong. */
 const POSITIONS = ['marks', 'marks of rounds', 'lines', 'failed lines'];
@@ -82,12 +81,18 @@ function scoresOf(facts) {
     });
 }
 
-function assertFloors(t, facts, build) {
+function assertFloors(t, facts, set, build) {
   const scores = scoresOf(facts);
+  const sampled = scores.filter(({ count }) => count >= SAMPLE_MIN);
+  const own = minimumsOf(
+    set,
+    build,
+    Object.fromEntries(sampled.map(({ kind, share }) => [kind, share])),
+  );
   for (const { text } of scores.filter(({ shown }) => shown > 0)) t.diagnostic(text);
   const complaints = scores.flatMap(({ kind, count, shown, share, wrong, text }) => {
     const most = POSITIONS.includes(kind) ? (FALSELY_COVERED_MAX * shown) / 100 : 0;
-    const least = count < SAMPLE_MIN ? 0 : SHOWN_MIN[kind][BUILDS.indexOf(build)];
+    const least = count < SAMPLE_MIN ? 0 : (own[kind] ?? SHOWN_MIN[kind][BUILDS.indexOf(build)]);
     const missing = facts.filter((one) => one.kind === kind && !one.isShown);
     return [
       ...(wrong.length > most ? [text, ...describe(wrong).slice(0, 5)] : []),
@@ -163,7 +168,7 @@ for (const name of sets) {
           for (const text of [facts.filter(({ fault }) => fault), missing].flatMap(describe))
             inner.diagnostic(text);
         }
-        if (!set.isSmall) return assertFloors(inner, facts, build);
+        if (!set.isSmall) return assertFloors(inner, facts, name, build);
         pooled.set(build, [...(pooled.get(build) ?? []), ...facts]);
         inner.diagnostic(
           `${faultsIn(facts)} of ${facts.filter(({ isShown }) => isShown).length} facts wrong`,
@@ -178,5 +183,7 @@ for (const name of sets) {
 test('the small sets together reach the floors', async (t) => {
   if (pooled.size === 0) t.skip('none has run');
   for (const [build, facts] of pooled)
-    await t.test(build, (inner) => assertFloors(inner, facts, build));
+    await t.test(build, (inner) =>
+      assertFloors(inner, facts, [...new Set(facts.map(({ set }) => set))].join(' + '), build),
+    );
 });
