@@ -19,6 +19,8 @@ import { rest } from './usage.mjs';
 import { choose, titleOf, workloads } from './workloads.mjs';
 
 const FAILING_RATIO = 1.1;
+/** A printed failure may pay this much for its explanation. Only its instructions are judged. */
+const EXPLAINED_RATIO = 1.25;
 const VALGRIND = ['valgrind', '--tool=callgrind', '--instr-atstart=no', '--compress-strings=no', '--callgrind-out-file=counts'];
 /** Timers add a number of calls that depends on how long valgrind takes. */
 const TIMER_CALLS = 1000;
@@ -27,6 +29,7 @@ const DEFAULT = ['--config', join(import.meta.dirname, 'slow-timers.toml')];
 /** @type {[label: string, flags: string[], only?: string[]][]} */
 const SETUPS = [
   ['one node', ONE_NODE],
+  ['one node, printing', ONE_NODE.slice(0, -1), ['calls', 'failed-calls', 'failed-loops', 'failed-sends']],
   ['default, quiet', [...DEFAULT, '--quiet'], ['single-cheats', 'transfers']],
   ['default', DEFAULT, ['transfers', 'snapshots']],
 ];
@@ -59,7 +62,9 @@ for (const [label, flags, only] of SETUPS) {
   for (const workload of chosen.filter((one) => only?.some((name) => workloads[name] === one) ?? true)) {
     const size = Number(workload.counted) / (values.quick ? 10 : 1);
     const before = await count([earlier, ...flags], workload, size);
-    const isMissed = (/** @type {number} */ value, /** @type {number} */ kind) => value >= FAILING_RATIO * before[kind] + TIMER_CALLS;
+    const isExplained = !flags.includes('--quiet') && workload.title.includes('fail');
+    const isMissed = (/** @type {number} */ value, /** @type {number} */ kind) =>
+      isExplained ? kind === 0 && value >= EXPLAINED_RATIO * before[kind] : value >= FAILING_RATIO * before[kind] + TIMER_CALLS;
     let now = await count([praline, ...flags], workload, size);
     if (now.some(isMissed)) now = (await count([praline, ...flags], workload, size)).map((value, kind) => Math.min(value, now[kind]));
     if (now.some(isMissed)) failed += 1;

@@ -23,6 +23,8 @@ const COUNTER = hex(0xc0de, 40);
 /** Adds one to slot 0, and logs and returns the sum. */
 const COUNTER_CODE = '0x5f54600101805f555f5260205fa060205ff3';
 const INCREMENT = { from, to: COUNTER, gas: hex(100_000) };
+/** Only the workloads with failures load this, because it needs a Solidity compiler. */
+const COOP = '../../tests/projects/stacks/why/coop.mjs';
 const [BATCH_CALLS, CLIENTS] = [100, 16];
 
 /** @type {(times: number, action: (index: number) => Promise<unknown>) => Promise<void>} */
@@ -38,6 +40,19 @@ async function transact(url, request) {
   for (let attempt = 0; !receipt && attempt < 10_000; attempt += 1) receipt = await rpc(url, 'eth_getTransactionReceipt', [hash]);
   assert.equal(receipt?.status, '0x1');
 }
+
+/**
+ * Repeats a failure of a contract whose sources the node knows. The first one loads them, and is not counted.
+ * @type {(method: string, name: string, argument: number) => Workload['prepare']}
+ */
+const failing = (method, name, argument) => async (url, size) => {
+  const { deployCoop } = await import(COOP);
+  const { request, send } = await deployCoop((/** @type {string} */ own, /** @type {unknown[]} */ ...params) => rpc(url, own, params));
+  await send('join', 3);
+  const fail = () => rpc(url, method, [request(name, argument)]).then(({ status }) => assert.equal(status, '0x0'), ({ message }) => assert.match(message, /reverted/));
+  await fail();
+  return () => repeat(size, fail);
+};
 
 const deployCounter = (/** @type {string} */ url) => rpc(url, 'anvil_setCode', [COUNTER, COUNTER_CODE]);
 
@@ -164,6 +179,9 @@ export const workloads = {
     counted: 300,
     prepare: repeated(async (url) => assert.ok(Number(await rpc(url, 'eth_estimateGas', [{ from, to: COUNTER }])) > 40_000)),
   },
+  'failed-calls': { title: 'N failing `eth_call`', sizes: [], counted: 100, prepare: failing('eth_call', 'leave', 3) },
+  'failed-loops': { title: 'N `eth_call` that fail in round 500', sizes: [], counted: 10, prepare: failing('eth_call', 'count', 500) },
+  'failed-sends': { title: 'N failing transactions', sizes: [], counted: 100, prepare: failing('eth_sendTransactionSync', 'leave', 3) },
   logs: {
     title: 'N `eth_getLogs` of N logs',
     sizes: [200],
