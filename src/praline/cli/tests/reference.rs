@@ -128,7 +128,11 @@ fn write_commands(out: &mut String) {
         if !shared.is_empty() {
             let names = shared.iter().filter_map(|arg| arg.get_long());
             let names = code_list(names.map(|name| format!("--{name}")));
-            writeln!(out, "\nAs for [`praline`](#praline): {names}.").unwrap();
+            writeln!(
+                out,
+                "\nThis command also takes these flags of [`praline`](#praline): {names}."
+            )
+            .unwrap();
         }
     }
 }
