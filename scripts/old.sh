@@ -38,8 +38,9 @@ build() {
         flags+=(--workspace)
         [[ ! -f $source/src/praline/examples/reorg.rs ]] || flags+=(--example reorg)
     else
-        # Benchmarks count the calls of some functions by name.
-        flags+=(--config "profile.$profile.package.praline.strip='none'")
+        # Benchmarks count the calls of some functions by name. Like the program that it is compared
+        # with, this one gets no features from the other default members.
+        flags+=(--package praline --config "profile.$profile.package.praline.strip='none'")
     fi
     # The dependencies are shared through the build directory, while the binary goes elsewhere and leaves debug/praline alone.
     # A wrapper gives the workspace's own crates other hashes, so cargo never takes them for those of the present sources.
