@@ -53,6 +53,7 @@ fn kind(type_name: &str) -> Kind {
         .or_else(|| cheat(name))
         .or_else(|| report(name))
         .or_else(|| member(name))
+        .or_else(|| debugger(name))
         .unwrap_or_else(|| panic!("`kinds.rs` has no row for parameters of type `{name}`"));
     let Value::Array(unfitting) = unfitting else {
         panic!("{name}: {unfitting} is no list");
@@ -495,4 +496,21 @@ fn member(name: &str) -> Row {
 /// More than 256 bits.
 fn huge() -> String {
     format!("0x{}", "f".repeat(65))
+}
+
+fn debugger(name: &str) -> Row {
+    Some(match name {
+        "StackOptions" => (
+            "options",
+            json!({"check": false}),
+            json!([1, "a", {"check": []}]),
+        ),
+        "Layout" => (
+            "layout",
+            json!({"storage": []}),
+            json!([1, "a", {"storage": 1}]),
+        ),
+        "Vec<Uint<256, 4>>" => ("slots", json!(["0x1"]), json!([1, "a", {}, [true]])),
+        _ => return None,
+    })
 }
