@@ -13,6 +13,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core"
 	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/params"
 
 	"praline/tests/internal/accounts"
 	"praline/tests/internal/check"
@@ -85,7 +86,11 @@ func TestSystemContractsHaveGethsCode(t *testing.T) {
 	// With `--timestamp`, one contract keeps two bytes of padding, so that released hashes stay.
 	node := praline.Start(t, 1, "--hardfork", "amsterdam").Nodes[0]
 	genesis := node.Genesis(t, geth.Rules("amsterdam"))
-	for address, want := range core.SystemContractAllocs() {
+	contracts := core.SystemContractAllocs()
+	// These belong to Bogota, the hardfork after Amsterdam (EIP-8483).
+	delete(contracts, params.ValidatorPQRegistrationAddress)
+	delete(contracts, params.BuilderPQRegistrationAddress)
+	for address, want := range contracts {
 		if got := genesis.Alloc[address].Code; !slices.Equal(got, want.Code) {
 			t.Errorf("%v has the code %x, want %x", address, got, want.Code)
 		}
