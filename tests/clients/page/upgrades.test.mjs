@@ -89,8 +89,7 @@ test('the upgrade of a beacon warns about its proxies', async () => {
   await open(`tx/${upgrade.transactionHash}`);
   await shows(
     '.warning',
-    // The page shows the newest proxy only once it has found both creations.
-    /slot 1\s*3[23]\s*7500/,
+    /slot 1\s*33\s*7500/,
     'also affects 1 other contract',
     'from Pawn to Shifted',
   );
