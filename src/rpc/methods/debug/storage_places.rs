@@ -34,7 +34,7 @@ impl Argument for Layout {
         }
         serde_json::from_str(json.text)
             .map(Self::bounded)
-            .map_err(|error| error.to_string())
+            .map_err(|_| "not a storage layout with `storage` and `types`".to_owned())
     }
 }
 
