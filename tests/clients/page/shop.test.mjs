@@ -340,6 +340,7 @@ test('the terminal has one block of lines for each transaction', async () => {
   const lines = [
     `    Router.route(amount: 5, bps: 1) from Account 0\nrouting 5\n    Transaction: ${hashes.tooSmall}\n    Gas used: N\n` +
       '    Error: reverted with TooSmall(given: 5, least: 10)\n    at Fees.fee (sources/Router.sol:13)\n    at Router.route (sources/Router.sol:36)\n' +
+      '    if (amount < 10) revert TooSmall(amount, 10);\n      amount  5, an argument of fee\n' +
       `    Debug: URL/#/tx/${hashes.tooSmall}\n\n    Block Number: `,
     '    deploy Dollar(supply: 1000000000000) from Account 0\n    Transaction: ',
     '    deploy Badge by CREATE2 at ',
