@@ -23,7 +23,9 @@ var falseAnswers = []falseAnswer{
 	lie("an estimate of 1", `eth_estimateGas \(seeded`, `"result":"\w+"`, `"result":"0x1"`),
 	lie("a huge estimate", `eth_estimateGas \(seeded`, `("result":"0x\w{4})"`, `${1}00"`),
 	lie("an internal error", `estimateGas \(seeded below`, `^.*$`, `{"error":{"code":-32603}}`),
-	lie("a free SSTORE", `amsterdam .*\(steps bare`, `\d+(,"op":"SSTORE")`, `0$1`),
+	// This spares a step with an `error`, for which geth itself may report no cost.
+	lie("a free SSTORE", `amsterdam .*\(steps bare`,
+		`("depth":\d+,"gas":\d+,"gasCost":)\d+(,"op":"SSTORE")`, `${1}0$2`),
 	lie("a failing step", `\(steps bare`, `("op":"SSTORE")`, `$1,"error":"invalid jump"`),
 	lie("a wrong refund", `\(steps bare`, `("op":"SSTORE","pc":\d+,"refund":)`, `${1}1`),
 	lie("a missing sender", `\(prestate bare.*auth`, `,"0x\w+":{"balance":"0x\w{18,}"[^{}]*}`, ``),
