@@ -24,7 +24,7 @@ const builds = (env.PRALINE_COVERAGE_BUILDS ?? 'plain,optimizer').split(',');
 const seed = env.PRALINE_COVERAGE_SEED ?? '1';
 
 const BUILDS = ['plain', 'optimizer', 'viaIR'];
-/** The percentages for a set without its own. A list ends before the builds that may show none. */
+/** The percentages that any set must reach. A list ends before the builds that may show none. */
 const SHOWN_MIN = {
   frames: [90, 90, 90],
   names: [90, 50, 25],
@@ -92,7 +92,10 @@ function assertFloors(t, facts, set, build) {
   for (const { text } of scores.filter(({ shown }) => shown > 0)) t.diagnostic(text);
   const complaints = scores.flatMap(({ kind, count, shown, share, wrong, text }) => {
     const most = POSITIONS.includes(kind) ? (FALSELY_COVERED_MAX * shown) / 100 : 0;
-    const least = count < SAMPLE_MIN ? 0 : (own[kind] ?? SHOWN_MIN[kind][BUILDS.indexOf(build)]);
+    const least =
+      count < SAMPLE_MIN
+        ? 0
+        : Math.max(own[kind] ?? 0, SHOWN_MIN[kind][BUILDS.indexOf(build)] ?? 0);
     const missing = facts.filter((one) => one.kind === kind && !one.isShown);
     return [
       ...(wrong.length > most ? [text, ...describe(wrong).slice(0, 5)] : []),
