@@ -20,6 +20,7 @@ use praline_chain::{
     command::Write,
     evm::{
         bundle::Failures,
+        call::call_with_console,
         trace::{
             self, TracedCall,
             failed_run::{self, Detail},
@@ -135,6 +136,26 @@ pub(crate) async fn report_call(
         Some((trace, logged)) => error.explained(shown_cause(call, trace), logged),
         None => error,
     }
+}
+
+/// Does the same for a transaction whose gas the node could not estimate. It will never be mined,
+/// so its `console.log` is printed here.
+pub(crate) async fn report_estimate(
+    call: &Call,
+    traced: Arc<TracedCall>,
+    error: RpcError,
+) -> RpcError {
+    let (id, printer) = (BlockId::pending(), call.printer());
+    if printer.wants_console() && error.failure_data().is_some() {
+        let (asked, call_gas) = (Arc::clone(&traced), call_gas(call, None));
+        let lines = call.run_on_view(move |view| {
+            at(view, id, call_gas, |context| {
+                Ok(call_with_console(context, &asked.request, None, None, true).console)
+            })
+        });
+        printer.print_console(&lines.await.unwrap_or_default());
+    }
+    report_call(call, traced, id, error).await
 }
 
 /// Reports the `console.log` and the failed calls of a sequence, whose request as a whole succeeds.

@@ -177,6 +177,9 @@ test('each method that executes a call prints its console.log once', async (t) =
     await node.call(method, ...(await paramsOf(request('say', `said ${method}`))));
   await node.program.until(/said eth_sendTransaction$/gm);
   assert.deepEqual(node.program.output.match(/(?<=said )\w+$/gm), Object.keys(methods));
+  const refused = { ...request('say', 'never mined'), gas: undefined };
+  await assert.rejects(node.call('eth_sendTransaction', refused));
+  await node.program.until(/never mined$/gm);
 });
 
 test('a long loop keeps its first and last rounds, and its true count', async (t) => {

@@ -153,9 +153,7 @@ async fn complete(
         Ok((Arc::clone(chain), sender, transaction))
     };
     match (call.run_on_view(work).await, estimated) {
-        (Err(error), Some(asked)) => {
-            Err(failures::report_call(call, asked, BlockId::pending(), error).await)
-        }
+        (Err(error), Some(asked)) => Err(failures::report_estimate(call, asked, error).await),
         (completed, _) => completed,
     }
 }

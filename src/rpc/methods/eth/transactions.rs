@@ -221,7 +221,7 @@ pub(crate) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> 
             Outcome::Transaction(hash)
         }
         (Err(error), Some(asked)) => {
-            return Err(failures::report_call(call, asked, BlockId::pending(), error).await);
+            return Err(failures::report_estimate(call, asked, error).await);
         }
         (outcome, _) => outcome?,
     };

@@ -75,5 +75,6 @@ contract Coop is Capped {
 
     function say(string calldata text) external view returns (bool ok) {
         (ok, ) = address(0x636F6e736F6c652e6c6f67).staticcall(abi.encodeWithSignature("log(string)", text));
+        require(bytes(text)[0] == "s");
     }
 }
