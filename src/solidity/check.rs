@@ -114,7 +114,7 @@ pub enum Writer {
     Pruned(u64),
     Fork,
     Genesis,
-    Nobody,
+    NeverSet,
 }
 
 impl Writer {
@@ -128,7 +128,7 @@ impl Writer {
             Self::Pruned(block) => ("pruned", Some(*block), None),
             Self::Fork => ("fork", None, None),
             Self::Genesis => ("genesis", None, None),
-            Self::Nobody => ("never", None, None),
+            Self::NeverSet => ("never", None, None),
         }
     }
 }

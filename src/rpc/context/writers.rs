@@ -103,7 +103,7 @@ impl<'a> Writers<'a> {
             LastChange::Dump => Writer::Dump,
             LastChange::Pruned(block) => Writer::Pruned(block),
             LastChange::Fork => Writer::Fork,
-            LastChange::Genesis if (bits.word & bits.mask).is_zero() => Writer::Nobody,
+            LastChange::Genesis if (bits.word & bits.mask).is_zero() => Writer::NeverSet,
             LastChange::Genesis => Writer::Genesis,
         })
     }

@@ -276,7 +276,7 @@ impl<'a, 'n> Table<'a, 'n> {
             }
             Writer::Fork => "from the forked network".to_owned(),
             Writer::Genesis => "from the genesis state".to_owned(),
-            Writer::Nobody => "never set".to_owned(),
+            Writer::NeverSet => "never set".to_owned(),
         }
     }
 }
