@@ -51,7 +51,7 @@ pub mod archive {
     };
 
     #[doc(hidden)]
-    pub use praline_chain_core::archive::{LastChange, Nest, NestedStore, SharedRows, StoredBits};
+    pub use praline_chain_core::archive::{Nest, NestedStore, SharedRows};
 }
 
 /// Chains as JSON in anvil's format.

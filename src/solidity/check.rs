@@ -22,7 +22,7 @@ pub(crate) use branches::{Site, has_own_error};
 
 use crate::{Narrative, artifacts::Compiled};
 use alloy::primitives::{Address, B256, Bytes, U256};
-use praline_chain::archive::StoredBits;
+use praline_chain::view::StoredBits;
 use std::fmt;
 
 /// The columns up to which names are padded, so that a long one does not push all values aside.

@@ -1,5 +1,10 @@
 //! A consistent view of a head and its archive: resolves block tags, and reads blocks and states.
 
+mod last_change;
+
+#[doc(hidden)]
+pub use last_change::{LastChange, StoredBits};
+
 use crate::{
     Chain,
     archive::{Archive, Order, store::StoreError},

@@ -7,14 +7,13 @@ use alloy::{
     primitives::{Address, B256, map::HashMap},
 };
 use praline_chain::{
-    archive::{LastChange, StoredBits},
     block::BlockRecord,
     evm::trace::{
         TraceLimits, TracedCall,
         failed_run::Frame,
         slot_changes::{self, SlotChange},
     },
-    view::View,
+    view::{LastChange, StoredBits, View},
 };
 use praline_solidity::{
     Narrative, Project, StackTrace,
@@ -91,11 +90,7 @@ impl<'a> Writers<'a> {
                 block.version.checked_sub(1)?
             }
         };
-        let change = self
-            .view
-            .archive()
-            .last_change(self.view.chain(), bits, version);
-        Some(match change.ok()?? {
+        Some(match self.view.last_change(bits, version).ok()?? {
             LastChange::Block(block) => {
                 self.writer_among(&block, block.transactions.len(), bits)?
             }

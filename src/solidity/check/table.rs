@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{storage::Type, syntax::tokens};
 use alloy::primitives::U256;
-use praline_chain::archive::StoredBits;
+use praline_chain::view::StoredBits;
 use std::collections::HashSet;
 
 /// The limit on the values of a check. `docs/limits.md` states it.

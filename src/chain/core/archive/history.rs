@@ -50,6 +50,41 @@ impl Archive {
         recent.map(|recent| recent.state.clone())
     }
 
+    /// Returns the highest version up to `until` that has changed a slot, with the value before it.
+    pub(crate) fn last_slot_change(
+        &self,
+        key: (Address, U256),
+        until: u64,
+    ) -> Result<Option<(u64, U256)>, StoreError> {
+        let stored_until = {
+            let inner = self.read();
+            let changes = inner.layers_until(until).filter_map(|(layer, until)| {
+                let versions = layer.slots.get(&key)?;
+                let count = versions.partition_point(|(version, _)| *version <= until);
+                versions[..count].last().copied()
+            });
+            if let Some(change) = changes.last() {
+                return Ok(Some(change));
+            }
+            inner.stored_until(until)
+        };
+        let [first, last] = [0, stored_until].map(|end| slot_history_key(key.0, key.1, end));
+        let range = (Bound::Included(&first[..]), Bound::Included(&last[..]));
+        let (table, mut found) = (Table::SlotHistory, Ok(None));
+        self.store
+            .scan(table, range, Order::Descending, &mut |key, value| {
+                found = version_of(table, key)
+                    .and_then(|version| Ok(Some((version, decode_value(table, value)?))));
+                ControlFlow::Break(())
+            })?;
+        found
+    }
+
+    /// Returns whether a revert has removed a version.
+    pub(crate) fn is_reverted(&self, version: u64) -> bool {
+        self.read().is_reverted(version)
+    }
+
     /// Returns the state at a version up to `head_version`, whose state is `head`. Reads cost O(log n), and for recent
     /// versions as little as at the head. Later appends and flushes do not affect them. After a revert below
     /// `head_version` they fail with [`StoreError::Stale`].

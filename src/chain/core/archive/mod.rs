@@ -28,7 +28,6 @@ mod flush;
 mod history;
 mod hold;
 pub(crate) mod horizon;
-mod last_change;
 mod layer;
 mod load;
 mod memory;
@@ -53,8 +52,6 @@ pub use attic::BRANCH_KEPT_BLOCKS;
 pub use blocks::RemovedBlocks;
 pub use codes::UnusedCodes;
 pub use horizon::{Horizon, Retention};
-#[doc(hidden)]
-pub use last_change::{LastChange, StoredBits};
 pub use memory::MemoryStore;
 #[doc(hidden)]
 pub use nested::{Nest, NestedStore};

@@ -1,17 +1,13 @@
 //! Finds the block or the cheat that last changed a variable in storage.
 
-use super::{
-    Archive,
-    encoding::{decode_value, slot_history_key, version_of},
-    horizon::block_from,
-    store::{Order, StoreError, Table},
+use super::View;
+use crate::{
+    archive::{StoreError, horizon::block_from},
+    block::BlockRecord,
+    state::StateError,
 };
-use crate::{Chain, block::BlockRecord, state::StateError};
 use alloy::primitives::{Address, U256};
-use std::{
-    ops::{Bound, ControlFlow},
-    sync::Arc,
-};
+use std::sync::Arc;
 
 /// The number of a slot's changes that are searched. Variables share slots, so a busy neighbour may
 /// have changed many times since.
@@ -51,82 +47,51 @@ pub enum LastChange {
     Genesis,
 }
 
-impl Archive {
+impl View {
     /// Returns the last change of some bits up to a version. It is `None` if the search ends early,
     /// or if that version has other bits, as it has for a call behind pending transactions.
     #[doc(hidden)]
     pub fn last_change(
-        self: &Arc<Self>,
-        chain: &Chain,
+        &self,
         bits: &StoredBits,
         mut version: u64,
     ) -> Result<Option<LastChange>, StateError> {
-        let (head, key) = (chain.state(), (bits.address, bits.slot));
-        let state = self.state_at(head, chain.version(), version);
+        let (head, key) = (self.chain.state(), (bits.address, bits.slot));
+        let state = self.archive.state_at(head, self.chain.version(), version);
         if !bits.are_in(state.storage(bits.address, bits.slot)?) {
             return Ok(None);
         }
         for _ in 0..CHANGES_MAX {
-            let change = self.last_slot_change(key, version)?;
+            let change = self.archive.last_slot_change(key, version)?;
             // The horizon is read afterwards, because pruning may remove changes meanwhile.
-            let start = self.horizon().version.max(head.forked_at().unwrap_or(0));
+            let start = self
+                .archive
+                .horizon()
+                .version
+                .max(head.forked_at().unwrap_or(0));
             let found = match change.filter(|(changed, _)| *changed > start) {
                 Some((changed, before)) if bits.are_in(head.changed_slot(key, before)?) => {
                     version = changed - 1;
                     continue;
                 }
-                Some((changed, _)) => self.change_of_version(chain, changed)?,
-                None => self.start_of_history(chain, bits.address)?,
+                Some((changed, _)) => self.change_of_version(changed)?,
+                None => self.start_of_history(bits.address)?,
             };
-            return Ok(found.filter(|_| !self.read().is_reverted(chain.version())));
+            return Ok(found.filter(|_| !self.archive.is_reverted(self.chain.version())));
         }
         Ok(None)
     }
 
-    /// Returns the highest version up to `until` that has changed a slot, with the value before it.
-    fn last_slot_change(
-        &self,
-        key: (Address, U256),
-        until: u64,
-    ) -> Result<Option<(u64, U256)>, StoreError> {
-        let stored_until = {
-            let inner = self.read();
-            let changes = inner.layers_until(until).filter_map(|(layer, until)| {
-                let versions = layer.slots.get(&key)?;
-                let count = versions.partition_point(|(version, _)| *version <= until);
-                versions[..count].last().copied()
-            });
-            if let Some(change) = changes.last() {
-                return Ok(Some(change));
-            }
-            inner.stored_until(until)
-        };
-        let [first, last] = [0, stored_until].map(|end| slot_history_key(key.0, key.1, end));
-        let range = (Bound::Included(&first[..]), Bound::Included(&last[..]));
-        let (table, mut found) = (Table::SlotHistory, Ok(None));
-        self.store
-            .scan(table, range, Order::Descending, &mut |key, value| {
-                found = version_of(table, key)
-                    .and_then(|version| Ok(Some((version, decode_value(table, value)?))));
-                ControlFlow::Break(())
-            })?;
-        found
-    }
-
     /// Finds the first block whose state has a version, by bisection.
-    fn change_of_version(
-        &self,
-        chain: &Chain,
-        version: u64,
-    ) -> Result<Option<LastChange>, StoreError> {
+    fn change_of_version(&self, version: u64) -> Result<Option<LastChange>, StoreError> {
         let (mut low, mut high) = (
-            self.horizon().first_state_block(),
-            chain.head().header.number,
+            self.archive.horizon().first_state_block(),
+            self.chain.head().header.number,
         );
         let (mut earlier, mut later) = (None, None);
         while low <= high
             && let middle = low.midpoint(high)
-            && let Some(block) = block_from(middle, self)?
+            && let Some(block) = block_from(middle, &*self.archive)?
         {
             if !block.has_state() || block.version < version {
                 (low, earlier) = (block.header.number + 1, Some(block.header.number));
@@ -144,17 +109,13 @@ impl Archive {
     }
 
     /// Returns the source of an account's slots that have no known change.
-    fn start_of_history(
-        &self,
-        chain: &Chain,
-        address: Address,
-    ) -> Result<Option<LastChange>, StoreError> {
-        let (horizon, head) = (self.horizon(), chain.state());
+    fn start_of_history(&self, address: Address) -> Result<Option<LastChange>, StoreError> {
+        let (horizon, head) = (self.archive.horizon(), self.chain.state());
         if horizon.version > head.forked_at().unwrap_or(0) {
             return Ok(Some(LastChange::Pruned(horizon.first_state_block())));
         }
         // A dump's transactions may have set a slot and cleared it again.
-        let first = block_from(chain.spec().genesis.number + 1, self)?;
+        let first = block_from(self.chain.spec().genesis.number + 1, &*self.archive)?;
         Ok(if first.is_some_and(|block| block.from_dump) {
             Some(LastChange::Dump)
         } else if head.has_lost_storage(address) {
