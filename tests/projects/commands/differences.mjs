@@ -47,17 +47,15 @@ export const RULES = [
 ];
 
 /** Returns whether the original has started a chain that nobody can use, which proves nothing. */
-export function isBroken(tool, { words, repeats }, theirs) {
+export function isBroken(tool, { words, repeats, repeatsWithOne }, theirs) {
   // ganache turns a repeated value into a list, and anvil cannot pay its own fee with these flags.
   const isSuspect = tool === 'anvil' ? /priority-fee|canyon/.test(words) : repeats;
   const hasNoNumber = Object.values(theirs).some((value) => value === null || Number.isNaN(value));
   // yargs takes a repeated value of 1 for a counter, so `-a 1 -a 1` gives two accounts by accident.
-  const isCounted =
-    tool.startsWith('ganache') &&
-    repeats &&
-    words.filter((word) => /(^|=)["']?1["']?$/.test(word)).length > 1;
   return (
-    'refused' in theirs || isCounted || (isSuspect && (theirs.transfer !== 'mined' || hasNoNumber))
+    'refused' in theirs ||
+    repeatsWithOne ||
+    (isSuspect && (theirs.transfer !== 'mined' || hasNoNumber))
   );
 }
 

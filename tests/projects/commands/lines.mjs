@@ -37,14 +37,17 @@ export function drawLine(tool, spellings, seed) {
   }
   const flags = [...chosen];
   if (isYargs && pick([true, false, false, false])) flags.push(pick(flags));
-  const words = flags.flatMap(([key, { [key]: values }]) => {
+  const spelled = flags.map(([key, { [key]: values }]) => {
     const own = key.split(' ');
     const names = spellings.find((known) => known.includes(own[0])) ?? [];
     return spell(pick, [...names, ...own], values, isYargs);
   });
   const fixesAccounts = ['-d', '-m', '-s', '--account'].some((key) => chosen.has(key));
+  const repeated = spelled.filter((_, index) => flags[index] === flags.at(-1));
+  const isOne = (words) => /(^|=|^-\w)["']?1["']?$/.test(words.at(-1));
   return {
-    words,
+    words: spelled.flat(),
+    repeatsWithOne: repeated.length > 1 && isOne(repeated.at(-1)),
     repeats: flags.length > chosen.size,
     hasRandomAccounts: isYargs ? !fixesAccounts : chosen.has('--mnemonic-random'),
   };
