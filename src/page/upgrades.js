@@ -9,14 +9,15 @@ import { loading } from './parts.js';
 import { call } from './rpc.js';
 import { digitsOf, lengthAt } from './storage/places.js';
 import { EVERY, shiftsBetween } from './storage/shifts.js';
-import { EIP_1967 } from './storage/slots.js';
 import { pathView, valueView } from './storage/values.js';
 
 /** @typedef {import('./storage/places.js').Place} Place */
 /** @typedef {import('./storage/shifts.js').Shift} Shift */
 /** @typedef {{ address: string, from: string, to: string } & Record<string, any>} Upgrade */
 
-const [IMPLEMENTATION, , BEACON] = [...EIP_1967.keys()].map((slot) => `0x${digitsOf(slot)}`);
+/** The slots in which a proxy keeps its implementation and its beacon (EIP-1967). */
+const IMPLEMENTATION = '0x360894a13ba1a3210667c828492db98dca3e2076cc3735a920a3ca505d382bbc';
+const BEACON = '0xa3f0ad74e5423aebfd80d3ef4346578335a9a72aeaee59ff6cb3582b35133d50';
 const UPGRADED = keccak('Upgraded(address)');
 
 /** @param {string} [word] */

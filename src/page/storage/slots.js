@@ -6,17 +6,12 @@ import { digitsOf, lengthAt } from './places.js';
 /** @typedef {import('./layout.js').Layout} Layout */
 /** @typedef {import('./places.js').Place} Place */
 
-export const EIP_1967 = new Map([
-  [0x360894a13ba1a3210667c828492db98dca3e2076cc3735a920a3ca505d382bbcn, 'implementation'],
-  [0xb53127684a568b3173ae13b9f8a6016e243e63b6e8ee1178d6a717850b5d6103n, 'admin'],
-  [0xa3f0ad74e5423aebfd80d3ef4346578335a9a72aeaee59ff6cb3582b35133d50n, 'beacon'],
-]);
-
 /** Longer inputs of hashes are hardly keys, and would only make the request large. */
 const HASHED_DIGITS_MAX = 2_000;
 
 /**
- * Returns the name of a constant. A small value is not named, because it may equal a constant by chance.
+ * Returns the constant that equals a key in the Storage tab, where users also type keys. A small
+ * value is not named, because it may equal a constant by chance.
  *
  * @type {(layout: Layout, value: bigint) => string | undefined}
  */
