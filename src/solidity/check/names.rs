@@ -18,6 +18,8 @@ use std::collections::HashMap;
 /// The limits on the nesting and on the characters of a formula.
 const FORMULA_DEPTH_MAX: usize = 3;
 const FORMULA_MAX: usize = 80;
+/// A call with a longer name loses its arguments, which would push its value out of sight.
+const CALL_NAME_MAX: usize = 160;
 pub(super) const NUMBER: &str = "uint256";
 
 /// Returns the name, the type and the origin of what an instruction without operands reads.
@@ -268,7 +270,11 @@ impl<'a, 'n> Names<'a, 'n> {
         if call.input.is_empty() {
             return format!("the call to {}", names.address(call.to));
         }
-        names.headline(None, Some(call.to), &call.input, U256::ZERO)
+        let whole = names.headline(None, Some(call.to), &call.input, U256::ZERO);
+        match whole.split_once('(') {
+            Some((function, _)) if whole.len() > CALL_NAME_MAX => format!("{function}(…)"),
+            _ => whole,
+        }
     }
 
     fn read(&self, opcode: u8, index: usize) -> Option<(String, &'static str, Origin)> {

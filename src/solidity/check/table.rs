@@ -60,7 +60,6 @@ impl<'a, 'n> Table<'a, 'n> {
             site,
             surroundings,
             names,
-
             visited: HashSet::new(),
             values: Vec::new(),
             limit: VALUES_MAX,

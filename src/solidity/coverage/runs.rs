@@ -188,7 +188,7 @@ impl<'a> FrameRuns<'a> {
             } else if unit.kind == Kind::Iteration
                 && marks.build == Build::Plain
                 // The last test of a loop's condition is no round.
- && !statements.is_empty()
+                && !statements.is_empty()
                 && let Some((own, statement)) = span(pass.unit).zip(unit.parent.and_then(span))
             {
                 let round = LoopRound {
