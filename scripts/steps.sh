@@ -249,7 +249,7 @@ test_accuracy() {
     PRALINE_COVERAGE_SETS=tokens,governance,uniswap,accounts,solady,morpho,drawn-1,drawn-26,drawn-30,drawn-89 \
         PRALINE_COVERAGE_ROUNDS=4 test_files coverage/{accuracy,values}.test.mjs &&
         PRALINE_COVERAGE_SETS=pools,misleading,variables-2,variables-9,variables-11,flow-1142 test_files coverage/values.test.mjs &&
-        PRALINE_COVERAGE_SETS=tokens,uniswap,morpho,solady,pools,governance test_files coverage/checks.test.mjs
+        PRALINE_COVERAGE_SETS=tokens,uniswap,morpho,solady,pools,governance,accounts test_files coverage/checks.test.mjs
 }
 
 test_endurance() {

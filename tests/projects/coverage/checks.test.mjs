@@ -10,6 +10,7 @@ import { compile, publicationOf, sourcesOf } from './build.mjs';
 import { callsOf, contractsOf } from './calls.mjs';
 import { isExplained, verify } from './claims.mjs';
 import { minimumsOf } from './minimums.mjs';
+import { layoutsOf } from './namespaces.mjs';
 import { failedFrames, sidesIn, withProbes } from './probes.mjs';
 import { FLAGS, sendAll } from './recording.mjs';
 import { setOf } from './sets.mjs';
@@ -23,6 +24,8 @@ const seed = env.PRALINE_COVERAGE_SEED ?? '1';
 const EXPLAINED_MIN = { plain: 90, optimizer: 90, viaIR: 80 };
 /** The percentage of the shown values that the test must be able to verify. */
 const VERIFIED_MIN = 50;
+/** A reader would not find the value behind a longer name. */
+const NAME_MAX = 250;
 const CHECKS = ['reason', 'customError', 'unknownError', 'panic', 'noReason'];
 
 const serve = (t) =>
@@ -94,7 +97,7 @@ for (const name of sets) {
     );
     const callsTo = (output) =>
       callsOf(contractsOf(output, main, sources[main]), { seed, round: 0, count: set.calls });
-    const layouts = await compile(set, sources);
+    const layouts = await layoutsOf(set, sources);
     const { probed, sides } = withProbes(sources, layouts);
     const probedCalls = callsTo(
       await compile(set, probed, set.builds.plain ?? set.builds.optimizer),
@@ -127,6 +130,7 @@ for (const name of sets) {
           const [cause, place] = failure.text.split('\n');
           const text = `${cause}${place}\n${failure.check?.text}`;
           for (const value of failure.check?.values ?? []) {
+            assert.ok(value.name.length <= NAME_MAX, text);
             const complain = ({ message }) =>
               !wrong.set(place, `${value.name}: ${message}\n${text}`);
             counts.verified += Number(await verify(value, failure).catch(complain));
