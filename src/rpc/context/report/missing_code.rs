@@ -6,7 +6,10 @@ use crate::{
     context::{Context, contracts::Lookup, execution::at},
     protocol::limits::CallGas,
 };
-use alloy::{eips::BlockId, primitives::Address};
+use alloy::{
+    eips::BlockId,
+    primitives::{Address, KECCAK256_EMPTY, U256},
+};
 use praline_chain::view::View;
 use praline_solidity::Decoder;
 
@@ -14,14 +17,21 @@ use praline_solidity::Decoder;
 const WARNINGS_MAX: usize = 100;
 
 /// Returns whether a successful call deserves a look at its recipient. One that has used more gas
-/// than its data can cost has run some code.
-pub(crate) fn is_suspect(context: &Context, to: Address, input: &[u8], gas_used: u64) -> bool {
+/// than its data can cost has run some code, unless its ether has created an account (EIP-8037).
+pub(crate) fn is_suspect(
+    context: &Context,
+    to: Address,
+    input: &[u8],
+    value: U256,
+    gas_used: u64,
+) -> bool {
     const BASE_GAS: u64 = 21_000;
-    const BYTE_GAS_MAX: u64 = 40;
+    // No hardfork has charged more for a byte of data.
+    const BYTE_GAS_MAX: u64 = 68;
     let is_precompile = || to[..16] == [0; 16] && !to.is_zero();
     CAN_PRINT
         && input.len() >= 4
-        && gas_used <= BASE_GAS + BYTE_GAS_MAX * input.len() as u64
+        && (gas_used <= BASE_GAS + BYTE_GAS_MAX * input.len() as u64 || !value.is_zero())
         && context.printer.prints_failures()
         && !is_precompile()
         && {
@@ -35,9 +45,7 @@ pub(crate) fn lacks_code(view: &View, block: BlockId, to: Address) -> bool {
     let account = at(view, block, CallGas::default(), |evm| {
         Ok(evm.state.account(to)?)
     });
-    account.is_ok_and(|account| {
-        account.is_none_or(|it| it.code_hash == alloy::primitives::KECCAK256_EMPTY)
-    })
+    account.is_ok_and(|account| account.is_none_or(|it| it.code_hash == KECCAK256_EMPTY))
 }
 
 /// Warns about a call of an address without code, if its function is known. This blocks.

@@ -241,11 +241,12 @@ fn describe(
     let mut failures = 0;
     for (index, report) in reports.iter_mut().enumerate() {
         let (mined, gas_used) = (&block.transactions[index], block.receipts[index].gas_used);
+        let (input, value) = (mined.envelope.input(), mined.envelope.value());
         if let Some(to) = mined.envelope.to()
-            && missing_code::is_suspect(context, to, mined.envelope.input(), gas_used)
+            && missing_code::is_suspect(context, to, input, value, gas_used)
             && missing_code::lacks_code(&view, block.hash.into(), to)
         {
-            missing_code::warn(context, &view, to, mined.envelope.input());
+            missing_code::warn(context, &view, to, input);
         }
         if has_details && console_callers.contains(mined.hash()) {
             let lines = with_block(&view, block, |block| {

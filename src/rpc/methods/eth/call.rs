@@ -123,7 +123,7 @@ async fn eth_call(
 
 async fn warn_without_code(call: &Call, request: &TransactionRequest, gas_used: u64) {
     if let (Some(TxKind::Call(to)), Some(input)) = (request.to, request.input.input())
-        && missing_code::is_suspect(call, to, input, gas_used)
+        && missing_code::is_suspect(call, to, input, request.value.unwrap_or_default(), gas_used)
         && let view = local_view(call)
         && missing_code::lacks_code(&view, BlockId::latest(), to)
     {
