@@ -215,7 +215,7 @@ pub(crate) fn shown_cause(call: &Call, trace: StackTrace) -> Cause {
     }
 }
 
-/// Returns the call that estimates a write's gas, if the write has no gas limit and the node has artifacts.
+/// Returns the call that estimates a write's gas, if it has no limit and its failure is reported.
 pub(crate) fn estimated_call(call: &Call, write: &Write) -> Option<Arc<TracedCall>> {
     let (Write::Unsigned(request) | Write::Permitted { request, .. }) = write else {
         return None;
@@ -232,7 +232,8 @@ pub(crate) fn estimate_of(
         request: request.clone(),
         ..TracedCall::default()
     };
-    (call.node.contracts.may_know() && request.gas.is_none()).then(|| Arc::new(traced()))
+    let is_reported = call.node.contracts.may_know() || call.printer().wants_console();
+    (is_reported && request.gas.is_none()).then(|| Arc::new(traced()))
 }
 
 /// Returns how a mined transaction failed; `None` if it succeeded or is not mined.
