@@ -33,9 +33,9 @@ after(() => Promise.all(programs.map((program) => program.stop())));
 test('geth refuses old states with the words that our mock of it uses', async () => {
   const block = receipt.blockNumber;
   const balance = rpc(geth, 'eth_getBalance', [stranger, block]);
-  await refused(balance, -32000, /historical state \w+ is not available/);
+  await refused(balance, -32000, /^state not available: historical state 0x\w+$/);
   const trace = rpc(geth, 'debug_traceBlockByNumber', [block]);
-  await refused(trace, -32000, /historical state is not available/);
+  await refused(trace, -32000, /state not available: historical state 0x\w+$/);
 });
 
 test('the fork still serves logs and receipts', async () => {

@@ -41,7 +41,7 @@ impl Client {
     fn no_state(self) -> (i64, &'static str) {
         match self {
             Self::Geth | Self::GethWithoutHistory => {
-                (-32000, "historical state 5f3a is not available")
+                (-32000, "state not available: historical state 0x5f3a")
             }
             Self::Reth => (-32603, "state at block #2 is pruned"),
             Self::Erigon => (-32000, "old data not available due to pruning"),
@@ -55,7 +55,7 @@ impl Client {
         Some(match (self, method) {
             (Self::Geth, "eth_getLogs" | "eth_getTransactionReceipt") => return None,
             (Self::Geth, _) if method.starts_with("debug_") => {
-                Err((-32000, "historical state is not available"))
+                Err((-32000, "state not available: historical state 0x5f3a"))
             }
             (Self::Besu, "eth_getTransactionCount") => Ok(json!("0x0")),
             (Self::Besu, "eth_getBalance" | "eth_getCode" | "eth_getStorageAt")
