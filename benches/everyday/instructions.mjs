@@ -29,7 +29,7 @@ const DEFAULT = ['--config', join(import.meta.dirname, 'slow-timers.toml')];
 /** @type {[label: string, flags: string[], only?: string[]][]} */
 const SETUPS = [
   ['one node', ONE_NODE],
-  ['one node, printing', ONE_NODE.slice(0, -1), ['calls', 'failed-calls', 'failed-loops', 'failed-sends']],
+  ['one node, printing', ONE_NODE.slice(0, -1), ['calls', 'failed-calls', 'failed-loops', 'failed-sends', 'failed-estimates']],
   ['default, quiet', [...DEFAULT, '--quiet'], ['single-cheats', 'transfers']],
   ['default', DEFAULT, ['transfers', 'snapshots']],
 ];

@@ -25,6 +25,7 @@ const COUNTER_CODE = '0x5f54600101805f555f5260205fa060205ff3';
 const INCREMENT = { from, to: COUNTER, gas: hex(100_000) };
 /** Only the workloads with failures load this, because it needs a Solidity compiler. */
 const COOP = '../../tests/projects/stacks/why/coop.mjs';
+const NEIGHBOURS = 300;
 const [BATCH_CALLS, CLIENTS] = [100, 16];
 
 /** @type {(times: number, action: (index: number) => Promise<unknown>) => Promise<void>} */
@@ -43,15 +44,20 @@ async function transact(url, request) {
 
 /**
  * Repeats a failure of a contract whose sources the node knows. The first one loads them, and is not counted.
- * @type {(method: string, name: string, argument: number) => Workload['prepare']}
+ * @type {(method: string, name: string, argument: number, fields?: object) => Workload['prepare']}
  */
-const failing = (method, name, argument) => async (url, size) => {
+const failing = (method, name, argument, fields) => async (url, size) => {
   const { deployCoop } = await import(COOP);
   const { request, send } = await deployCoop((/** @type {string} */ own, /** @type {unknown[]} */ ...params) => rpc(url, own, params));
-  await send('join', 3);
-  const fail = () => rpc(url, method, [request(name, argument)]).then(({ status }) => assert.equal(status, '0x0'), ({ message }) => assert.match(message, /reverted/));
-  await fail();
-  return () => repeat(size, fail);
+  await send('join', NEIGHBOURS);
+  const fail = (own = argument) => rpc(url, method, [{ ...request(name, own), ...fields }]).then(({ status }) => assert.equal(status, '0x0'), ({ message }) => assert.match(message, /reverted/));
+  await fail(NEIGHBOURS);
+  // The counted failures find their variable's writer among the transactions of a large block.
+  await rpc(url, 'evm_setAutomine', [false]);
+  await repeat(NEIGHBOURS, (index) => send('join', index));
+  await rpc(url, 'evm_mine');
+  await rpc(url, 'evm_setAutomine', [true]);
+  return () => repeat(size, () => fail());
 };
 
 const deployCounter = (/** @type {string} */ url) => rpc(url, 'anvil_setCode', [COUNTER, COUNTER_CODE]);
@@ -182,6 +188,7 @@ export const workloads = {
   'failed-calls': { title: 'N failing `eth_call`', sizes: [], counted: 100, prepare: failing('eth_call', 'leave', 3) },
   'failed-loops': { title: 'N `eth_call` that fail in round 500', sizes: [], counted: 10, prepare: failing('eth_call', 'count', 500) },
   'failed-sends': { title: 'N failing transactions', sizes: [], counted: 100, prepare: failing('eth_sendTransactionSync', 'leave', 3) },
+  'failed-estimates': { title: 'N sends whose estimate fails in round 500', sizes: [], counted: 10, prepare: failing('eth_sendTransaction', 'count', 500, { gas: undefined }) },
   logs: {
     title: 'N `eth_getLogs` of N logs',
     sizes: [200],

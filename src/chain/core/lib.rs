@@ -106,6 +106,8 @@ pub struct Chain {
     sessions: session::Sessions,
     /// The states that another member has computed for the next blocks; see [`Chain::expect_states`].
     expected: Option<Arc<std::collections::BTreeMap<u64, state::State>>>,
+    /// A cache that all versions and branches of the chain share. No result depends on it.
+    slot_changes: Arc<block::SlotChangeCache>,
     kv_entries: kv::KvEntries,
     tokens: tokens::Tokens,
     startup: startup::Startup,
@@ -156,6 +158,7 @@ impl Chain {
             snapshots: cheats::snapshot::Snapshots::default(),
             sessions: session::Sessions::default(),
             expected: None,
+            slot_changes: Arc::default(),
             kv_entries: kv::KvEntries::default(),
             tokens: tokens::Tokens::default(),
             startup: startup::Startup::default(),

@@ -4,15 +4,11 @@ use super::traces::with_block;
 use alloy::{
     consensus::Transaction as _,
     eips::BlockId,
-    primitives::{Address, B256, map::HashMap},
+    primitives::{Address, B256},
 };
 use praline_chain::{
-    block::BlockRecord,
-    evm::trace::{
-        TraceLimits, TracedCall,
-        failed_run::Frame,
-        slot_changes::{self, SlotChange},
-    },
+    block::{BlockRecord, SlotChange},
+    evm::trace::{TraceLimits, TracedCall, failed_run::Frame, slot_changes},
     view::{LastChange, StoredBits, View},
 };
 use praline_solidity::{
@@ -20,7 +16,7 @@ use praline_solidity::{
     check::{Surroundings, Writer},
     explain_with_values,
 };
-use std::cell::RefCell;
+use std::sync::Arc;
 
 /// Where in its chain an execution has run.
 #[derive(Clone, Copy)]
@@ -48,8 +44,6 @@ pub(crate) struct Writers<'a> {
     view: &'a View,
     limits: TraceLimits<'a>,
     start: Start<'a>,
-    /// The changes of the failed contract's storage, by the block that was executed again for them.
-    replayed: RefCell<HashMap<B256, Option<Vec<SlotChange>>>>,
 }
 
 impl<'a> Writers<'a> {
@@ -58,7 +52,6 @@ impl<'a> Writers<'a> {
             view,
             limits,
             start,
-            replayed: RefCell::default(),
         }
     }
 
@@ -108,20 +101,12 @@ impl<'a> Writers<'a> {
         let mut succeeded = (0..count).filter(|index| block.receipts[*index].receipt.status());
         let mut index = succeeded.next()?;
         if succeeded.next().is_some() || may_be_of_protocol(bits.address) {
-            let mut replayed = self.replayed.borrow_mut();
-            let changes = replayed.entry(block.hash).or_insert_with(|| {
-                let changes = with_block(self.view, block, |block| {
-                    Ok(slot_changes::of_account(
-                        block,
-                        count,
-                        bits.address,
-                        self.limits,
-                    )?)
-                });
-                changes.ok()
-            });
-            let last = changes.iter().flatten().rfind(|change| {
-                change.slot == bits.slot && !((change.before ^ change.after) & bits.mask).is_zero()
+            let changes = self.changes_in(block)?;
+            let earlier = &changes[..changes.partition_point(|change| change.transaction < count)];
+            let last = earlier.iter().rfind(|change| {
+                change.slot == bits.slot
+                    && change.address == bits.address
+                    && !((change.before ^ change.after) & bits.mask).is_zero()
             });
             index = last.filter(|change| bits.are_in(change.after))?.transaction;
         }
@@ -131,6 +116,19 @@ impl<'a> Writers<'a> {
             hash: *transaction.hash(),
             to: transaction.envelope.to(),
             input: transaction.envelope.input().clone(),
+        })
+    }
+
+    /// Returns what a block's transactions have changed. An older block is executed again.
+    fn changes_in(&self, block: &BlockRecord) -> Option<Arc<[SlotChange]>> {
+        let cache = self.view.chain().slot_changes();
+        cache.get(block).or_else(|| {
+            let changes = with_block(self.view, block, |block| {
+                Ok(slot_changes::of_block(block, self.limits)?)
+            });
+            let changes = changes.ok()?;
+            cache.insert(block, &changes);
+            Some(changes.into())
         })
     }
 }

@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { id as hashOf, toBeHex } from 'ethers';
-import { praline } from '../../clients/lib/serve.mjs';
+import { freePorts, praline, start } from '../../clients/lib/serve.mjs';
 import { compile, publicationOf } from '../coverage/build.mjs';
 import { clientOf, startNode, temporary } from '../node.mjs';
 import { deployCoop, lineOf } from './why/coop.mjs';
@@ -135,6 +135,37 @@ test('branches, forks, dumps, restarts and pruning say what they know of a write
   );
 });
 
+test('each member, a new one and a restored chain find the writer in a shared block', async (t) => {
+  const cwd = temporary(t);
+  const run = (...words) => promisify(execFile)(praline, words, { cwd });
+  const cluster = await startNode(t, ['--no-artifacts', '--data-dir', 'chain'], { cwd, count: 3 });
+  const { request, send } = await deployCoop(cluster.call);
+  await cluster.call('evm_setAutomine', false);
+  await send('setFee', 4);
+  const writer = await send('setFee', 5);
+  await send('visit', 1);
+  await cluster.call('evm_mine');
+
+  await run('backup', 'chain.backup', '--url', cluster.url);
+  await run('restore', 'chain.backup', '--data-dir', 'restored', '--nodes', '1');
+  const restored = await serve(t, '--data-dir', join(cwd, 'restored'));
+
+  const port = await freePorts(2);
+  const [peer, rpc] = [`127.0.0.1:${port}`, `127.0.0.1:${port + 1}`];
+  await run('keys', '--out', 'new.key');
+  const member = ['--name', 'new', '--peer', peer, '--rpc', rpc, '--key-file', 'new.key'];
+  await run('member', 'add', ...member, '--out', 'new.toml', '--url', cluster.url);
+  const added = start(praline, ['node', '--config', 'new.toml', '--node', 'new'], { cwd });
+  t.after(() => added.stop());
+  await added.until(/Listening on/g);
+
+  for (const node of [...cluster.all, restored, clientOf(`http://${rpc}`)]) {
+    const found = await lastValue(node, request('pay'));
+    assert.deepEqual([found.name, found.writer.transactionHash], ['fee', writer], node.url);
+  }
+  await Promise.all([added.stop(), restored.program.stop(), cluster.program.stop()]);
+});
+
 test('a known function at an address without code gets one warning', async (t) => {
   const { node, request } = await coopOn(t);
   const [read, sent, other, last] = ['11', '22', '33', '44'].map((byte) => `0x${byte.repeat(20)}`);
@@ -152,6 +183,14 @@ test('a known function at an address without code gets one warning', async (t) =
     warnings.map(([, name, to]) => `${name} ${to}`),
     [`fee ${read}`, `pay ${sent}`, `pay ${last}`],
   );
+});
+
+test("Amsterdam's prices for data and for a new account do not hide that warning", async (t) => {
+  const { node, request } = await coopOn(t, '--hardfork', 'amsterdam');
+  const [paid, told] = ['11', '22'].map((byte) => `0x${byte.repeat(20)}`);
+  await node.call('eth_sendTransaction', { ...request('pay'), to: paid, value: '0x1' });
+  await node.call('eth_sendTransaction', { ...request('say', 'long'.repeat(500)), to: told });
+  await node.program.until(/`pay` was called at 0x11|`say` was called at 0x22/g, 2);
 });
 
 test('each method that executes a call prints its console.log once', async (t) => {
@@ -178,8 +217,11 @@ test('each method that executes a call prints its console.log once', async (t) =
   await node.program.until(/said eth_sendTransaction$/gm);
   assert.deepEqual(node.program.output.match(/(?<=said )\w+$/gm), Object.keys(methods));
   const refused = { ...request('say', 'never mined'), gas: undefined };
-  await assert.rejects(node.call('eth_sendTransaction', refused));
-  await node.program.until(/never mined$/gm);
+  const withoutArtifacts = await serve(t, '--fork-url', node.url);
+  for (const { call, program } of [node, withoutArtifacts]) {
+    await assert.rejects(call('eth_sendTransaction', refused));
+    await program.until(/never mined$/gm);
+  }
 });
 
 test('a long loop keeps its first and last rounds, and its true count', async (t) => {

@@ -9,6 +9,7 @@ mod range;
 mod record;
 mod rlp;
 mod slot;
+mod slot_changes;
 
 pub use ancestors::{Ancestor, RecentAncestors};
 pub use codec::BlockCodecError;
@@ -22,6 +23,8 @@ pub(crate) use rlp::encode_block;
 pub(crate) use slot::beacon_slot;
 #[doc(hidden)]
 pub use slot::next_slot;
+#[doc(hidden)]
+pub use slot_changes::{SlotChange, SlotChangeCache};
 
 /// The largest RLP of a block in bytes, from Osaka on (EIP-7934).
 pub const BLOCK_RLP_BYTES_MAX: usize = (10 << 20) - (2 << 20);

@@ -14,7 +14,7 @@ pub use rules::BlockRules;
 
 use crate::{
     Chain,
-    block::{BYTES_ROOM, BlockRecord, ProposedBlock, difficulty, next_slot},
+    block::{BYTES_ROOM, BlockRecord, ProposedBlock, SlotChangeCache, difficulty, next_slot},
     evm::{
         block_start::state_at_start,
         environment::ValidationMode,
@@ -269,7 +269,6 @@ impl Chain {
             state.share(expected);
         }
         seal(&mut header, &executed, &state, transactions_root);
-        let console_callers = executed.console_callers;
         let block = BlockRecord {
             hash: hash_of(&header),
             header,
@@ -282,6 +281,10 @@ impl Chain {
             range: None,
             access_list: executed.access_list,
         };
+        // The only transaction of a block needs no record to be found as a writer.
+        if block.transactions.len() > 1 && !executed.slot_changes.is_empty() {
+            self.slot_changes.insert(&block, &executed.slot_changes);
+        }
         Ok(BuiltBlock {
             block: Arc::new(block),
             state,
@@ -292,8 +295,14 @@ impl Chain {
             missing_facts: Vec::new(),
             timestamp_named: false,
             imported: validation.is_import(),
-            console_callers,
+            console_callers: executed.console_callers,
         })
+    }
+
+    /// Returns what the transactions of recently executed blocks have changed in storage.
+    #[doc(hidden)]
+    pub fn slot_changes(&self) -> &SlotChangeCache {
+        &self.slot_changes
     }
 
     /// Returns the next block's header without the results of its execution.

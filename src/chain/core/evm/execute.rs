@@ -13,7 +13,7 @@ use super::{
     strict::{BlockEvm, StrictRules},
 };
 use crate::{
-    block::ReceiptRecord,
+    block::{ReceiptRecord, SlotChange},
     cancel::NEVER_CANCELLED,
     facts::{self, FactKey},
     l2::L2Receipt,
@@ -127,6 +127,7 @@ pub struct ExecutionOutput {
     pub(crate) access_list: Option<Bytes>,
     /// The transactions that may have called Solidity's console.
     pub(crate) console_callers: Vec<B256>,
+    pub(crate) slot_changes: Vec<SlotChange>,
 }
 
 /// The inputs of a block's execution besides its transactions.
@@ -216,6 +217,7 @@ pub fn execute_recording(
         transactions,
         details,
         console_callers,
+        slot_changes,
     } = run_transactions(&mut executor, source, &rules, input, &stopped)?;
     // The executor is consumed by the last changes, and its overlay stays.
     let result = executor
@@ -237,6 +239,7 @@ pub fn execute_recording(
             .map(|list| finish_list(input, list))
             .transpose()?,
         console_callers,
+        slot_changes,
     })
 }
 
@@ -290,10 +293,12 @@ fn receipt_records(
 }
 
 /// The included transactions, with the details of their receipts.
+#[derive(Default)]
 struct ExecutedTransactions {
     transactions: Vec<Arc<SignedTransaction>>,
     details: Vec<ReceiptDetail>,
     console_callers: Vec<B256>,
+    slot_changes: Vec<SlotChange>,
 }
 
 fn run_transactions<'a, 'd: 'a, 'w, E>(
@@ -307,14 +312,13 @@ where
     E: BlockExecutor<Transaction = Envelope, Receipt = ReceiptEnvelope, Evm = BlockEvm<'a, 'd, 'w>>,
 {
     let limit = input.limit;
-    let (mut transactions, mut details) = (Vec::new(), Vec::new());
-    let mut console_callers = Vec::new();
+    let mut executed = ExecutedTransactions::default();
     let mut is_late = false;
     let mut logged = 0;
     // Wrapping the precompiles copies their table, so it waits for a transaction with the gas to exceed their limit.
     let mut for_precompiles = limit;
     while let Some(transaction) = source.next() {
-        let has_less_time = is_late || !transactions.is_empty();
+        let has_less_time = is_late || !executed.transactions.is_empty();
         if let Some(reason) = limit.and_then(|limit| used_up(limit, logged, has_less_time)) {
             source.refused(&transaction, Exclusion::Late(reason))?;
             continue;
@@ -357,28 +361,26 @@ where
                 continue;
             }
         };
-        if console::is_touched(&output.result().state) {
-            console_callers.push(*transaction.hash());
+        let (outcome, index) = (&output.result().state, executed.transactions.len());
+        SlotChange::record(&mut executed.slot_changes, outcome, index);
+        if console::is_touched(outcome) {
+            executed.console_callers.push(*transaction.hash());
         }
         let logs = output.result().result.logs();
         logged += logs.iter().map(log_bytes).sum::<usize>();
         let created = created_address(&output.result().result, &transaction);
         let gas = executor.commit_transaction(output);
         executor.evm().database().end_step();
-        details.push(ReceiptDetail {
+        executed.details.push(ReceiptDetail {
             gas_used: gas.tx_gas_used(),
             created,
             l2: executor.evm_mut().l2_receipt.take().map(Box::new),
             root: (!rules.is_active(Hardfork::Byzantium))
                 .then(|| executor.evm().database().overlay.state().root()),
         });
-        transactions.push(transaction);
+        executed.transactions.push(transaction);
     }
-    Ok(ExecutedTransactions {
-        transactions,
-        details,
-        console_callers,
-    })
+    Ok(executed)
 }
 
 /// Returns the address of the contract that a transaction creates, also if it fails.

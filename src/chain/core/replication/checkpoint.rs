@@ -438,6 +438,7 @@ impl Chain {
             snapshots: Snapshots::new(live, wire.next_snapshot),
             sessions,
             expected: None,
+            slot_changes: Arc::default(),
             tokens: wire.tokens,
             appendix: wire.appendix,
             kv_entries: values.into_iter().collect(),

@@ -2,6 +2,7 @@
 mod layers;
 mod options;
 mod random;
+mod slot_changes;
 
 use super::{
     ApplyError, Chain,
