@@ -5,12 +5,16 @@ import { MARKER, idsOf } from './markers.mjs';
 /** @typedef {import('./markers.mjs').Marker} Marker */
 
 const IDENTITY = `0x${'4'.padStart(40, '0')}`;
+const PANIC = '0x4e487b71';
 
 /** Returns the markers of each frame in which the failure of a call trace may have begun. Empty data may be a frame's own. */
 export function originsOf(/** @type {any} */ frame) {
   const last = frame.calls?.findLast((/** @type {any} */ { to }) => to !== MARKER && to !== IDENTITY);
   if (!last?.error || last.output !== frame.output) return [idsOf(frame)];
-  return [...(frame.output ? [] : [idsOf(frame)]), ...originsOf(last)];
+  // A frame that has run further statements may have caught a panic, and then had an equal one.
+  const hasGoneOn = idsOf({ calls: frame.calls.slice(frame.calls.indexOf(last)) }).length > 0;
+  const mayBeOwn = !frame.output || (frame.output.startsWith(PANIC) && hasGoneOn);
+  return [...(mayBeOwn ? [idsOf(frame)] : []), ...originsOf(last)];
 }
 
 /**
