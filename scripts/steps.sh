@@ -244,12 +244,16 @@ test_amsterdam() {
 
 test_command_lines() { PRALINE_COMMAND_LINES=all test_files commands/test.mjs; }
 
+# Each large set runs by itself, because all of them would reach the time limit of a test file.
 test_accuracy() {
     local -x PRALINE_COVERAGE_BUILDS=plain,optimizer,viaIR
-    PRALINE_COVERAGE_SETS=tokens,governance,uniswap,accounts,solady,morpho,drawn-1,drawn-26,drawn-30,drawn-89 \
-        PRALINE_COVERAGE_ROUNDS=4 test_files coverage/{accuracy,values}.test.mjs &&
-        PRALINE_COVERAGE_SETS=pools,misleading,variables-2,variables-9,variables-11,flow-1142 test_files coverage/values.test.mjs &&
-        PRALINE_COVERAGE_SETS=tokens,uniswap,morpho,solady,pools,governance,accounts test_files coverage/checks.test.mjs
+    local set code=0
+    for set in tokens governance uniswap accounts solady morpho drawn-{1,26,30,89}; do
+        PRALINE_COVERAGE_SETS=$set PRALINE_COVERAGE_ROUNDS=4 test_files coverage/{accuracy,values}.test.mjs || code=1
+    done
+    PRALINE_COVERAGE_SETS=pools,misleading,variables-2,variables-9,variables-11,flow-1142 test_files coverage/values.test.mjs || code=1
+    PRALINE_COVERAGE_SETS=tokens,uniswap,morpho,solady,pools,governance,accounts test_files coverage/checks.test.mjs || code=1
+    return $code
 }
 
 test_endurance() {
