@@ -39,9 +39,13 @@ use praline_chain::{
 use praline_solidity::{Decoder, Narrative, Project, StackTrace, call_tree::call_tree};
 use std::sync::Arc;
 
-pub(super) const METHODS: &[Method] = methods![
-    names beside_reads own "debug_callTree" => tree;
-];
+/// The choice keeps the tree's code out of the node for tabs. An early return would not, because
+/// the compiler keeps all states of an async function.
+pub(super) const METHODS: &[Method] = if cfg!(feature = "server") {
+    methods![names beside_reads own "debug_callTree" => tree;]
+} else {
+    methods![names beside_reads own "debug_callTree" => refuse_in_tab;]
+};
 
 const NOT_OF_FORK: &str = "transaction not found in the fork's own blocks; to trace one of the upstream node, start with `--fork-transaction-hash`";
 
@@ -83,18 +87,23 @@ impl Argument for TreeOptions {
     }
 }
 
+async fn refuse_in_tab(
+    _: Call,
+    _: Execution,
+    _: Option<BlockId>,
+    _: Option<TreeOptions>,
+) -> RpcResult {
+    Err(RpcError::server(
+        "a node in a browser tab does not trace internal functions",
+    ))
+}
+
 async fn tree(
     call: Call,
     execution: Execution,
     block: Option<BlockId>,
     options: Option<TreeOptions>,
 ) -> RpcResult {
-    // The constant keeps this code out of the node for tabs.
-    if !cfg!(feature = "server") {
-        return Err(RpcError::server(
-            "a node in a browser tab does not trace internal functions",
-        ));
-    }
     let TreeOptions {
         overrides,
         tx_index,

@@ -19,21 +19,24 @@ use alloy::primitives::B256;
 use praline_chain::evm::trace::costs;
 use praline_solidity::{Profile, ProfileNode, profile};
 
-pub(super) const METHODS: &[Method] = methods![
-    names beside_reads own "debug_gasProfile" => gas_profile;
-];
+/// The choice keeps the profiler out of the node for tabs.
+pub(super) const METHODS: &[Method] = if cfg!(feature = "server") {
+    methods![names beside_reads own "debug_gasProfile" => gas_profile;]
+} else {
+    methods![names beside_reads own "debug_gasProfile" => refuse_in_tab;]
+};
 
 const NOT_OF_FORK: &str = "transaction not found in the fork's own blocks; to profile one of the upstream node, \
                            start with `--fork-transaction-hash`";
 
+async fn refuse_in_tab(_: Call, _: B256) -> RpcResult {
+    Err(RpcError::server(
+        "a node in a browser tab has no gas profiles",
+    ))
+}
+
 /// A fork fetches facts, but never forwards this call, because the upstream node lacks the artifacts.
 async fn gas_profile(call: Call, hash: B256) -> RpcResult {
-    // The constant keeps the profiler out of the node for tabs.
-    if !cfg!(feature = "server") {
-        return Err(RpcError::server(
-            "a node in a browser tab has no gas profiles",
-        ));
-    }
     with_facts(&call, None, |call| async move {
         let lookup = call.lookup();
         let is_fork = call.backend.local().fork().is_some();
