@@ -108,7 +108,9 @@ impl Listeners {
 fn listen(address: SocketAddr) -> std::io::Result<(TcpListener, SocketAddr)> {
     // macOS and Windows let 127.0.0.1 bind beside another program's 0.0.0.0, such as Docker's.
     if !cfg!(target_os = "linux") && is_served(address) {
-        return Err(std::io::ErrorKind::AddrInUse.into());
+        // Programs recognize a taken port by the system's own message for `EADDRINUSE`.
+        let code = if cfg!(windows) { 10048 } else { 48 };
+        return Err(std::io::Error::from_raw_os_error(code));
     }
     let listener = TcpListener::bind(address)?;
     listener.set_nonblocking(true)?;
