@@ -33,11 +33,11 @@ clients='build clients-install'
 projects="$clients projects-install"
 peers="$projects peers-install"
 
-step tab-release             weekly  build           1500 '+rust tabs npm'                  embed_release_tab
+step tab-release             weekly  build           1000 '+rust tabs npm'                  embed_release_tab
 step build                   named   build            900 '+rust'                           cargo test --locked --workspace --no-run
 step old                     named   build              1 '+rust'                           build_last_release
 step check                   second  build            180 '+rust +clippy'                   as_one_test scripts/check.sh --lints
-step js-tracer               weekly  build            300 '+rust'                           as_one_test scripts/check.sh --js-tracer
+step js-tracer               weekly  build            160 '+rust'                           as_one_test scripts/check.sh --js-tracer
 
 step tab                     named   install          450 '+rust'                           build_tab
 step clients-install         named   install           10 ''                                install_clients
@@ -62,13 +62,13 @@ step page                    second  alone            290 "$projects browser pro
 step tabs                    second  alone            170 "$clients tab browser ~chromium retry" test_tabs
 step machines                turns   alone             45 "$clients pip proxy"              node tests/clients/machines/run.mjs
 step web3-own                turns   alone             50 "$clients pip retry"              test_clients three web3_integration
-step arm64                   weekly  alone           3000 "$projects pip +rust"             scripts/test_system.sh arm64
-step windows                 weekly  alone           3000 "$projects pip arm64 +rust"       test_windows
-step pauses                  weekly  alone           1200 "$clients proxy +rust ~linux"     test_with_pauses
+step arm64                   weekly  alone           2000 "$projects pip +rust"             scripts/test_system.sh arm64
+step windows                 weekly  alone            800 "$projects pip arm64 +rust"       test_windows
+step pauses                  weekly  alone            550 "$clients proxy +rust ~linux"     test_with_pauses
 step instructions            weekly  alone           3600 "+rust ~valgrind $projects"       env PRALINE= scripts/bench.sh --instructions
-step sweeps                  weekly  alone            600 'build +rust'                     test_whole_simulator
+step sweeps                  weekly  alone            300 'build +rust'                     test_whole_simulator
 
-step fork-seeds              weekly  shared           190 'build +rust'                     test_fork_seeds
+step fork-seeds              weekly  shared           120 'build +rust'                     test_fork_seeds
 step projects-on-three       second  shared:projects   30 "$projects"                       node tests/projects/run.mjs three
 step drop-in                 second  shared:projects  500 "$projects recipes-install retry" test_drop_in
 step projects-on-one         turns   shared:projects   30 "$projects retry"                 node tests/projects/run.mjs one
@@ -94,15 +94,15 @@ step clients-on-three-in-one weekly  shared            60 "$clients pip"        
 step clients-on-anvil        named   shared           200 "$clients pip"                    test_clients anvil
 step geth-blocks             weekly  shared:go        900 "$clients ~go"                    tests/go/run.sh ./blocks -long
 step geth-answers            weekly  shared:go        300 "$clients ~go"                    tests/go/run.sh ./answers
-step geth-forks              weekly  shared:go        600 "$clients pip ~go"                test_geth_forks
+step geth-forks              weekly  shared:go        350 "$clients pip ~go"                test_geth_forks
 step amsterdam               weekly  shared:go        600 "$projects pip ~go ~java"         test_amsterdam
-step newest-geth             weekly  shared:go        600 "$clients ~go"                    tests/go/newest.sh
-step commands                weekly  shared           600 "$peers"                          test_command_lines
-step offline                 weekly  shared           400 "$clients pip"                    as_one_test node tests/clients/offline.mjs
+step newest-geth             weekly  shared:go        300 "$clients ~go"                    tests/go/newest.sh
+step commands                weekly  shared           700 "$peers"                          test_command_lines
+step offline                 weekly  shared           140 "$clients pip"                    as_one_test node tests/clients/offline.mjs
 step anvils                  weekly  shared           120 "$projects"                       test_anvils
-step hardhats                weekly  shared           600 "$peers retry"                    test_older_hardhats
-step newest                  weekly  shared           600 "$projects +python"               scripts/test_newest.sh
-step accuracy                weekly  shared          1800 "$projects"                       test_accuracy
+step hardhats                weekly  shared           120 "$peers retry"                    test_older_hardhats
+step newest                  weekly  shared           350 "$projects +python"               scripts/test_newest.sh
+step accuracy                weekly  shared          3000 "$projects"                       test_accuracy
 
 step advisories              soak    alone             60 '+rust'                           as_one_test scripts/deny.sh advisories
 step endurance               soak    alone           5400 '+rust'                           as_one_test test_endurance
