@@ -7,6 +7,7 @@
 #   first    in a plain `scripts/test.sh`, and with --all
 #   preview  only in a plain `scripts/test.sh`, because the step `rust` contains these tests
 #   second   with --all
+#   long     with --all; with --turns, these steps take turns if there is no time for all of them
 #   turns    with --all; with --turns, only when it is this step's turn
 #   weekly   with --weekly, and as a job of the weekly workflow
 #   soak     only as a job of the weekly workflow, because it takes very long or needs the internet
@@ -58,7 +59,7 @@ step kills                   preview alone             60 "$clients +rust"      
 step seeds                   preview alone             30 'build +rust'                     test_first_seeds
 step rust                    second  alone           1350 "$clients proxy +rust"            test_rust
 step upgrade                 second  alone             20 'build old +rust'                 test_upgrade
-step page                    second  alone            290 "$projects browser proxy ~chromium retry" node tests/clients/page/run.mjs
+step page                    long    alone            290 "$projects browser proxy ~chromium retry" node tests/clients/page/run.mjs
 step tabs                    second  alone            170 "$clients tab browser ~chromium retry" test_tabs
 step machines                turns   alone             45 "$clients pip proxy"              node tests/clients/machines/run.mjs
 step web3-own                turns   alone             50 "$clients pip retry"              test_clients three web3_integration
@@ -69,16 +70,16 @@ step instructions            weekly  alone           3600 "+rust ~valgrind $proj
 step sweeps                  weekly  alone            300 'build +rust'                     test_whole_simulator
 
 step fork-seeds              weekly  shared           120 'build +rust'                     test_fork_seeds
+step go                      second  shared:go        150 "$clients ~go"                    tests/go/run.sh
 step projects-on-three       second  shared:projects   30 "$projects"                       node tests/projects/run.mjs three
-step drop-in                 second  shared:projects  500 "$projects recipes-install retry" test_drop_in
+step drop-in                 long    shared:projects  450 "$projects recipes-install retry" test_drop_in
 step projects-on-one         turns   shared:projects   30 "$projects retry"                 node tests/projects/run.mjs one
 step clients-on-three        first   shared           170 "$clients pip"                    test_clients three
 step wheel                   second  shared           300 "$clients notices +python retry"  tests/python/run.sh
-step plugin                  second  shared           300 "$peers retry"                    test_files plugin/{test,failures.test}.mjs
-step like                    second  shared           250 "$peers retry"                    test_files like/{test,{options,habits,answers}.test}.mjs commands/test.mjs
+step plugin                  long    shared           300 "$peers retry"                    test_files plugin/{test,failures.test}.mjs
+step like                    long    shared           250 "$peers retry"                    test_files like/{test,{options,habits,answers}.test}.mjs commands/test.mjs
 step npm                     second  shared           200 'build tab npm-install notices +python retry' test_npm
-step stand-ins               second  shared           140 "$peers retry"                    test_stand_ins
-step go                      second  shared:go        150 "$clients ~go"                    tests/go/run.sh
+step stand-ins               long    shared           140 "$peers retry"                    test_stand_ins
 step java                    second  shared            60 "$clients ~java"                  tests/java/run.sh
 step alerts                  second  shared             5 'build promtool ~promtool retry'  test_folder tests/clients/machines
 step script                  second  shared             5 ''                                test_folder tests/scripts

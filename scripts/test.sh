@@ -9,7 +9,7 @@
 #
 #   --turns     lets the commit's hash choose some of the long steps, the simulator's seeds and a
 #               sample of its sweeps; PRALINE_COMMIT names another hash
-#   --short     is like --turns, but leaves out all steps that take turns
+#   --short     is like --turns, but leaves out the whole tier `turns`
 #   --weekly    adds the weekly steps
 #   --anvil     adds a run of the clients against anvil, which checks the tests
 #   --list      prints the selected steps instead of running them
@@ -25,7 +25,7 @@ source scripts/tools.sh
 
 # The steps whose turn it is take about this many seconds together.
 turn_seconds=300
-# Such a step is left out if the whole run would then take more seconds than this.
+# These steps, and after them those of the tier `long`, are left out to end within this time.
 run_seconds_max=${PRALINE_RUN_SECONDS:-4080}
 
 # Records a row of the table in variables, because the bash of macOS has no associative arrays.
@@ -81,23 +81,40 @@ seconds_of() {
     echo $sum
 }
 
-# Prints the steps whose turn it is for the number $1, which chooses the first of them.
+# Prints the steps of the tier $1 in a circle. The number $2 chooses the first of them.
+rotated_steps() {
+    local steps index
+    read -ra steps <<<"$(steps_with tier "$1")"
+    for index in "${!steps[@]}"; do echo "${steps[($2 + index) % ${#steps[@]}]}"; done
+}
+
+# Prints the steps whose turn it is for the number $1.
 steps_in_turn() {
-    local candidates chosen='' index step
-    read -ra candidates <<<"$(steps_with tier turns)"
-    for index in "${!candidates[@]}"; do
-        step=${candidates[($1 + index) % ${#candidates[@]}]}
+    local chosen='' step
+    for step in $(rotated_steps turns "$1"); do
         [[ -n $chosen && $(seconds_of "$chosen $step") -gt $turn_seconds ]] || chosen+=" $step"
     done
     echo "$chosen"
 }
 
-# Returns whether the run has time for the step $1, beside the steps that it cannot leave out.
+# Returns whether the run has time for the step $1. The time that the obligatory steps leave goes
+# to the others in the order of `in_turn`, whichever of them starts first.
 has_time_for() {
-    local step waiting=$1
-    for step in $selected; do [[ -f $log/$step.started ]] || has "$in_turn" "$step" || waiting+=" $step"; done
-    [[ $((SECONDS + $(seconds_of "$waiting"))) -le $run_seconds_max ]]
+    local step seconds spare=$((run_seconds_max - SECONDS))
+    for step in $selected; do
+        has "$in_turn" "$step" || ! is_waiting "$step" || spare=$((spare - $(seconds_of "$step")))
+    done
+    for step in $in_turn; do
+        seconds=$(seconds_of "$step")
+        if is_waiting "$step" && [[ $seconds -le $spare ]]; then
+            [[ $step != "$1" ]] || return 0
+            spare=$((spare - seconds))
+        fi
+    done
+    return 1
 }
+
+is_waiting() { [[ ! -f $log/$1.started && ! -f $log/$1.result ]]; }
 
 perform() {
     local lacking tool
@@ -226,8 +243,8 @@ print_jobs() {
 named='' tiers='' added='' only='' list='' sampling=''
 for argument; do
     case $argument in
-    --all) tiers+=' first second turns' ;;
-    --rest) tiers+=' second turns' ;;
+    --all) tiers+=' first second long turns' ;;
+    --rest) tiers+=' second long turns' ;;
     --turns | --short) sampling=$argument ;;
     --weekly) added+=" $(steps_with tier weekly)" ;;
     --anvil) added+=" clients-on-anvil" ;;
@@ -261,7 +278,11 @@ if [[ -n $sampling ]]; then
     choices="To repeat the simulations: PRALINE_SIM_SEEDS=$PRALINE_SIM_SEEDS PRALINE_SIM_SAMPLE=$PRALINE_SIM_SAMPLE cargo test -p simulator"
     if has "$tiers" turns; then
         tiers=${tiers// turns/}
-        [[ $sampling == --short ]] || in_turn=$(for step in $(steps_in_turn $drawn); do has "$named" "$step" || printf '%s ' "$step"; done)
+        if [[ $sampling == --turns ]]; then
+            for step in $(rotated_steps long $drawn) $(steps_in_turn $drawn); do
+                has "$named" "$step" || in_turn+=" $step"
+            done
+        fi
         choices+=$'\n'"To run the steps that are left out at ${commit:0:7}: scripts/test.sh"
         for step in $(steps_with tier turns); do has "$named $in_turn" "$step" || choices+=" $step"; done
     fi
@@ -337,7 +358,7 @@ for step in $selected; do
     # A step counts its own tests. If it failed or never ended, it also counts as one failed test.
     case $result in
     ok) ;;
-    left-out) echo "$step 0 0 1" >>"$counts" ;;
+    left-out) echo "$step 0 0 1" >>"$counts" && choices+=" $step" ;;
     *) echo "$step 0 1 0" >>"$counts" ;;
     esac
 done

@@ -23,7 +23,7 @@ const lines = ({ stdout }) => stdout.trim().split('\n');
 test('each row has a known tier, phase and needs', () => {
   assert.equal(rows.length, table.match(/^step /gm).length);
   for (const { name, tier, phase, seconds, needs } of rows) {
-    assert.match(tier, /^(first|preview|second|turns|weekly|soak|named)$/, name);
+    assert.match(tier, /^(first|preview|second|long|turns|weekly|soak|named)$/, name);
     assert.match(phase, /^(build|install|alone|shared(:\w+)?)$/, name);
     assert.ok(Number(seconds) > 0, name);
     for (const need of needs.split(' ').filter((word) => /^\w/.test(word) && word !== 'retry')) {
