@@ -86,7 +86,7 @@ step script                  second  shared             5 ''                    
 step rustdoc                 turns   shared:cargo     200 '+rust'                           as_one_test scripts/check.sh --docs
 step features                turns   shared:cargo     200 '+rust'                           as_one_test scripts/check.sh --features
 step clients-on-branch       turns   shared           170 "$clients pip"                    test_clients branch
-step recipes                 turns   shared           120 "$clients pip recipes-install retry" node --test tests/recipes/recipes.test.mjs
+step recipes                 turns   shared           120 "$clients pip recipes-install retry" test_folder tests/recipes
 step measured                turns   shared           150 "$projects pip retry"             test_files measured/{test,builds.test}.mjs
 step month                   turns   shared            25 'build'                           scripts/bench.sh --month --short
 step clients-on-one          weekly  shared           200 "$clients pip retry"              test_clients one
