@@ -46,12 +46,12 @@ case $mode in
 *) profile=${PRALINE_TAB_PROFILE:-tab-dev} ;;
 esac
 
-step "The node for tabs"
+step "Building the node for tabs"
 CARGO_TARGET_DIR="$tab" wasm_cargo build --locked -p praline-tab --bins --profile "$profile"
 built=("$tab/$wasm/$profile/"{praline-tab-node,praline-simulation}.wasm)
 # Checkouts that share the directory take turns, so the times of the files say nothing.
 if [[ ! -d $web ]] || ! cat "${built[@]}" | cmp -s - "$tab/bound"; then
-    step "Its JavaScript"
+    step "Generating its JavaScript"
     # A node that is only served to this machine needs no compression.
     bindgen_flags=(--locked --release --manifest-path scripts/bindgen/Cargo.toml)
     [[ $profile != tab ]] || bindgen_flags+=(--features brotli)
@@ -72,7 +72,7 @@ if [[ $mode == --build-tab ]]; then
     exit
 fi
 if [[ -z "${PRALINE:-}" ]]; then
-    step "The program with page and relay"
+    step "Building the server for the tabs"
     programs=(--bin praline)
     # A test compares a run of the simulator in a tab with the same one here.
     [[ $mode != --test ]] || programs+=(--bin simulator)
