@@ -7,7 +7,7 @@
 #   scripts/test.sh STEP…           these steps, after the builds and installs that they need
 #   scripts/test.sh --only STEP…    these steps alone, with whatever is built and installed; PRALINE names another binary
 #
-#   --turns     lets the commit's hash choose some of the long steps, the simulator's seeds and a
+#   --turns     lets the commit's hash choose among the tier `turns`, the simulator's seeds and a
 #               sample of its sweeps; PRALINE_COMMIT names another hash
 #   --short     is like --turns, but leaves out the whole tier `turns`
 #   --weekly    adds the weekly steps
