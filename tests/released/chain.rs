@@ -1,4 +1,4 @@
-// The public paths and shapes of `praline_chain` at d78b8b50. Written by generate.py.
+// The public paths and shapes of `praline_chain` at 1f354880. Written by generate.py.
 
 const _: () = {
     use praline_chain::{AdvancedChain, Applied, ApplyError, BlockRules, BuiltBlock, Chain, ChainPoint, CheckpointError,
@@ -352,7 +352,8 @@ const _: () = {
 const _: () = {
     use praline_chain::evm::trace::failed_run::{End, Frame, Position, of_call, of_transaction};
     variants!(End: Success, Revert, Halt(_));
-    fields!(Frame: { address, code, input, value, end, output, position, last_call, without_code, is_mocked, .. });
+    fields!(Frame: { address, code, input, value, end, output, position, last_call, without_code, is_mocked, operations,
+        .. });
     items!(Frame: path);
     fields!(Position: { jumps, pc });
 };

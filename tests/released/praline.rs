@@ -1,4 +1,4 @@
-// The public paths and shapes of `praline` at d78b8b50. Written by generate.py.
+// The public paths and shapes of `praline` at 1f354880. Written by generate.py.
 
 const _: () = {
     use praline::{Branch, Builder, Cluster, DevAccount, Error, Node, jsonrpsee};
@@ -323,7 +323,7 @@ const _: () = {
     variants!(Format: Text, Json, Quiet);
     fields!(NodeRow: { name, rpc, peer });
     items!(Printer: request failed_request bodies trace console block removed request_of failed_request_of bodies_of
-        trace_of console_of block_of removed_of start start_with_file format style dropped_lines json warning error
+        trace_of console_of block_of removed_of start start_with_file format style dropped_lines mark json warning error
         flush);
     items!(Progress: new aside advance finish);
     items!(Style: for_stdout choose is_colored is_piped is_watched);

@@ -1,4 +1,4 @@
-// The public paths and shapes of `praline_replica` at d78b8b50. Written by generate.py.
+// The public paths and shapes of `praline_replica` at 1f354880. Written by generate.py.
 
 const _: () = {
     use praline_replica::{Applier, CertificateError, EventHook, EventSink, MINE_COUNT_MAX, MembersChange, Prepared,
@@ -33,8 +33,8 @@ const _: () = {
         fn now_ms(&self) -> u64 { loop {} }
     }
     provided!(Backend: write_extension write_once cluster_id certificate fetch_facts fork call_upstream set_upstream_url
-        add_chaos_url upstream branch_point after_each_event observe ask_observer kept_history peers chains refresh
-        fork_once refresh_once memory_shortage warnings);
+        add_chaos_url upstream branch_point after_each_event observe watch_failures has_member_before ask_observer
+        kept_history peers chains refresh fork_once refresh_once memory_shortage warnings);
     variants!(ChainEvent: Block(_), Removed(_), Transaction(_), Entry(_), Console(_), Diverged(_), Replaced);
     fields!(ClusterStatus: { node, name, role, votes, leader, term, commit_index, applied_index, blocked, members });
     variants!(ReadError: Unavailable(_));

@@ -1,4 +1,4 @@
-// The public paths and shapes of `praline_rpc` at d78b8b50. Written by generate.py.
+// The public paths and shapes of `praline_rpc` at 1f354880. Written by generate.py.
 
 const _: () = {
     use praline_rpc::{Allowed, Anonymous, CallGas, ClusterIdentity, ContractNames, DiskUsage, EmbeddedRpc, ErrorProfile,

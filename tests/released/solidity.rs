@@ -1,4 +1,4 @@
-// The public paths and shapes of `praline_solidity` at d78b8b50. Written by generate.py.
+// The public paths and shapes of `praline_solidity` at 1f354880. Written by generate.py.
 
 const _: () = {
     use praline_solidity::{Accounts, Argument, Artifact, ArtifactError, Artifacts, BranchCoverage, Bundle, Cause,
@@ -6,7 +6,7 @@ const _: () = {
         FILE_BYTES_MAX, FileCoverage, FoundryConfig, FunctionCoverage, Gap, GapKind, GasRow, GasUsage, INCLUDED,
         Identity, Index, LineCoverage, Listed, Location, Narrative, Profile, ProfileNode, Project, ProxyKind,
         Publication, Record, Scope, SourceFile, Sources, StackFrame, StackTrace, StatementCoverage, Unit, UnknownCode,
-        Unreadable, Value, check_included, explain, locate, profile, project_around};
+        Unreadable, Value, check_included, explain, hardhat_config, locate, profile, project_around};
     impl<Base: Accounts> Accounts for Stub<Base> {
         fn code(&self, _: alloy::primitives::Address) -> alloy::primitives::Bytes { loop {} }
         fn storage(&self, _: alloy::primitives::Address, _: alloy::primitives::U256) -> alloy::primitives::U256 { loop
@@ -65,7 +65,7 @@ const _: () = {
     fields!(SourceFile: { id, hash, .. });
     fields!(Sources: { creation, runtime, texts, .. });
     fields!(StackFrame: { contract, function, location, address, is_mocked, .. });
-    fields!(StackTrace: { cause, data, frames, .. });
+    fields!(StackTrace: { cause, data, frames, check, .. });
     items!(StackTrace: message);
     fields!(StatementCoverage: { start, end, line, hits, .. });
     fields!(Unit: { symbol, decimals, .. });
@@ -74,15 +74,34 @@ const _: () = {
     variants!(Value: Bool(_), Number(_), Address(_), Bytes(_), Text(_), List(_));
 };
 const _: () = {
-    use praline_solidity::call_tree::{Assignment, CallTree, Code, Doubt, InternalCall, Param, Round, Row, Slot, Subject,
-        call_tree};
+    use praline_solidity::call_tree::{Assignment, CallTree, Code, Doubt, InternalCall, Param, Read, Round, Row, Slot,
+        Subject, call_tree};
     fields!(Assignment<'_>: { line, round, slot, .. });
-    fields!(CallTree<'_>: { rows, sources, dependencies, enums, preimages, is_truncated, .. });
+    fields!(CallTree<'_>: { rows, sources, dependencies, enums, preimages, is_truncated, knows_sources, .. });
     fields!(Code: { source, lines, executed, failed_line, rounds, no_locals, .. });
     variants!(Doubt: Reference, Reshaped, Merged, TooLate, Unreadable; _);
     fields!(InternalCall<'_>: { contract, name, is_modifier, arguments, results, twins, .. });
-    fields!(Round: { lines, statement, parent, executed, .. });
-    fields!(Row<'_>: { depth, subject, gas, has_failed, is_undone, line, code, round, assignments, .. });
+    fields!(Read<'_>: { address, slot, word, places, .. });
+    fields!(Round: { lines, statement, number, parent, executed, .. });
+    fields!(Row<'_>: { depth, subject, gas, has_failed, is_undone, line, code, round, assignments, places, reads, .. });
     fields!(Slot<'_>: { name, kind, param, value, .. });
     variants!(Subject<'_>: Call(_, _), Function(_), Effect(_, _));
+};
+const _: () = {
+    use praline_solidity::check::{Check, CheckedValue, Origin, Surroundings, Writer};
+    fields!(Check: { statement, values, is_truncated });
+    items!(Check: bytes);
+    fields!(CheckedValue: { name, text, word, origin, note, is_input });
+    variants!(Origin: Argument, Message, Block, Account, Call, FailedCall(_), Storage { address, slot, writer },
+        Transient, Computed);
+    fields!(Surroundings<'_, '_>: { names, writer });
+    variants!(Writer: Execution, Transaction { block, hash, to, input }, Cheat(_), Dump, Pruned(_), Fork, Genesis,
+        NeverSet);
+    items!(Writer: parts);
+};
+const _: () = {
+    use praline_solidity::storage::{Layout, Place, Preimages, Step, Type};
+    items!(Layout: bounded);
+    items!(Place<'_>: mask);
+    variants!(Step<'_>: Text(_), Key { key, kind, mapping, constant });
 };
