@@ -67,7 +67,7 @@ step arm64                   weekly  alone           2000 "$projects pip +rust" 
 step windows                 weekly  alone            800 "$projects pip arm64 +rust"       test_windows
 step pauses                  weekly  alone            550 "$clients proxy +rust ~linux"     test_with_pauses
 step instructions            weekly  alone           3600 "+rust ~valgrind $projects"       env PRALINE= scripts/bench.sh --instructions
-step sweeps                  weekly  alone            300 'build +rust'                     test_whole_simulator
+step sweeps                  weekly  alone            300 'build +rust'                     test_whole_sweeps
 
 step fork-seeds              weekly  shared           120 'build +rust'                     test_fork_seeds
 step go                      second  shared:go        150 "$clients ~go"                    tests/go/run.sh
@@ -169,7 +169,7 @@ install_browser() { has_browser || ! may_install || install_packages chromium ||
 
 test_kills() { rust_tests --test cluster -- replication::{crashes,majority,writes,membership}:: the_five_minutes_go_as_printed; }
 
-test_first_seeds() { PRALINE_SIM_SEEDS=${PRALINE_SIM_SEEDS:-0-20} rust_tests --test seeds -- no_seed_violates; }
+test_first_seeds() { rust_tests --test seeds -- no_seed_violates; }
 
 test_rust() {
     local code=0
@@ -189,8 +189,10 @@ test_with_pauses() {
         --skip names_the_missing_members_at_once --skip cli::terminal:: --skip manual::readme::
 }
 
-test_whole_simulator() {
-    count_rust_tests env -u PRALINE_SIM_SAMPLE -u PRALINE_SIM_SEEDS cargo test --locked --no-fail-fast -p simulator
+test_whole_sweeps() {
+    local -x PRALINE_SIM_SAMPLE=all PRALINE_SIM_SEEDS=0-300
+    count_rust_tests cargo test --locked --no-fail-fast -p simulator &&
+        rust_tests --test cluster -- archive_nodes_give_right_answers forks_dumps_and_restarts
 }
 
 test_fork_seeds() { PRALINE_FORK_SEEDS=2000 count_rust_tests cargo test --locked -p praline-upstream completeness; }

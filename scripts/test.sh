@@ -275,7 +275,7 @@ if [[ -n $sampling ]]; then
     seed=$((1000 + drawn % 990000))
     export PRALINE_SIM_SEEDS=${PRALINE_SIM_SEEDS:-0-20,$seed-$((seed + 25)),$((1000000 + seed))-$((1000005 + seed))}
     export PRALINE_SIM_SAMPLE=${PRALINE_SIM_SAMPLE:-$seed}
-    choices="To repeat the simulations: PRALINE_SIM_SEEDS=$PRALINE_SIM_SEEDS PRALINE_SIM_SAMPLE=$PRALINE_SIM_SAMPLE cargo test -p simulator"
+    choices="To repeat the seeded tests: PRALINE_SIM_SEEDS=$PRALINE_SIM_SEEDS PRALINE_SIM_SAMPLE=$PRALINE_SIM_SAMPLE cargo test"
     if has "$tiers" turns; then
         tiers=${tiers// turns/}
         if [[ $sampling == --turns ]]; then
@@ -287,6 +287,8 @@ if [[ -n $sampling ]]; then
         for step in $(steps_with tier turns); do has "$named $in_turn" "$step" || choices+=" $step"; done
     fi
     echo "$choices" >&2
+elif has "$tiers" second; then
+    export PRALINE_SIM_SEEDS=${PRALINE_SIM_SEEDS:-0-300} PRALINE_SIM_SAMPLE=${PRALINE_SIM_SAMPLE:-all}
 fi
 selected="$named $(steps_with tier "$tiers") $in_turn $added"
 [[ -n $only ]] || selected=$(with_needs "$selected")

@@ -1,4 +1,4 @@
-//! Simulates clusters under 300 seeds.
+//! Simulates clusters under 20 seeds.
 //!
 //! `PRALINE_SIM_SEEDS` selects other seeds, as in `0-20,500-530`, where a range excludes its end.
 //! The tests in `tests/` prove that the simulator finds known bugs.
@@ -20,7 +20,7 @@ use std::{
 const SHRINK_TRIES: usize = 150;
 
 fn seeds() -> Vec<u64> {
-    let text = std::env::var("PRALINE_SIM_SEEDS").unwrap_or_else(|_| "0-300".to_owned());
+    let text = std::env::var("PRALINE_SIM_SEEDS").unwrap_or_else(|_| "0-20".to_owned());
     let ranges = text.split(',').map(|range| {
         let (from, to) = range.split_once('-').unwrap();
         from.parse::<u64>().unwrap()..to.parse().unwrap()

@@ -14,14 +14,9 @@ mod segments;
 use super::*;
 use praline_types::failpoint::{Failpoint, run_with};
 
-/// Returns all cases of a sweep, or every fifth one if `PRALINE_SIM_SAMPLE` is set. That number
-/// chooses the first case, so that runs with different numbers together cover the whole sweep.
+/// Returns the cases of a sweep that this run tests.
 fn sample(sweep: impl Iterator<Item = u64>) -> impl Iterator<Item = u64> {
-    let (first, stride) = match std::env::var("PRALINE_SIM_SAMPLE") {
-        Ok(number) => (number.parse::<usize>().unwrap() % 5, 5),
-        Err(_) => (0, 1),
-    };
-    sweep.skip(first).step_by(stride)
+    praline_test_features::sample(sweep, 5)
 }
 
 #[test]

@@ -146,11 +146,17 @@ fn a_lost_log_that_is_trusted_is_found() {
     println!("{}", found.violation.unwrap());
 }
 
+/// Orders a search by the distance from a moment at which it is known to have found its bug.
+fn nearest_first(moments: impl Iterator<Item = u64>, known_ms: u64) -> impl Iterator<Item = u64> {
+    let mut moments: Vec<_> = moments.collect();
+    moments.sort_by_key(|moment_ms| moment_ms.abs_diff(known_ms));
+    moments.into_iter()
+}
+
 #[test]
 fn a_recovery_without_its_marker_is_found() {
     let found = run_with(Failpoint::RecoveryNotMarked, || {
-        MOMENTS_MS
-            .step_by(5)
+        nearest_first(MOMENTS_MS.step_by(5), 65)
             .find_map(|moment_ms| Some((moment_ms, at(moment_ms).violation?)))
     });
     let (moment_ms, violation) = found.unwrap();
@@ -192,7 +198,8 @@ fn a_change_of_an_isolated_leader_does_not_give_it_a_majority() {
         assert_eq!(report.violation, None, "cut after {moment_ms} ms: {report}");
     }
     let found = run_with(Failpoint::VoterSetsMerged, || {
-        moments().find_map(|moment_ms| Some((moment_ms, change_begun_alone(moment_ms).violation?)))
+        nearest_first(moments(), 115)
+            .find_map(|moment_ms| Some((moment_ms, change_begun_alone(moment_ms).violation?)))
     });
     let (moment_ms, violation) = found.unwrap();
     println!("cut after {moment_ms} ms: {violation}");

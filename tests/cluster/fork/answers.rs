@@ -219,7 +219,7 @@ async fn mixed_run(seed: usize) {
 
 #[tokio::test]
 async fn archive_nodes_give_right_answers_whatever_came_before() {
-    for seed in 0..2 * CLIENTS.len() {
+    for seed in praline_test_features::sample(0..2 * CLIENTS.len(), 3) {
         mixed_run(seed).await;
     }
 }
