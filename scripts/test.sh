@@ -299,11 +299,13 @@ if [[ -n $list ]]; then
 fi
 
 for step in $selected; do echo node && tools_of + "$step"; done | sort -u | xargs scripts/prerequisites.sh || exit 2
-if [[ $(uname) == Darwin ]]; then
-    # The default temporary directory is behind a link and too long for the paths of sockets, and 256 open files are too few.
-    export TMPDIR=/private/tmp
-    ulimit -Sn 10240
-fi
+
+# The suites compare paths, and create sockets, whose paths may have only about 100 bytes.
+TMPDIR=$(cd "${TMPDIR:-/tmp}" && pwd -P) || exit 2
+[[ ${#TMPDIR} -le 30 ]] || TMPDIR=$(cd /tmp && pwd -P)
+export TMPDIR
+# Some systems allow only 256 open files unless a program asks for more.
+[[ $(ulimit -Sn) == unlimited || $(ulimit -Sn) -ge 10240 ]] || ulimit -Sn 10240 2>/dev/null || ulimit -Sn hard
 
 mkdir -p "${CARGO_TARGET_DIR:-target}"
 target=$(cd "${CARGO_TARGET_DIR:-target}" && pwd)

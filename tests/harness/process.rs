@@ -169,7 +169,6 @@ impl Program {
     }
 
     /// Returns the id of the process.
-    #[cfg(target_os = "linux")]
     pub(crate) fn id(&self) -> u32 {
         self.child.id().unwrap()
     }
@@ -189,8 +188,7 @@ impl Program {
     /// Returns the peak memory of the process, bytes. Only Linux reports it; elsewhere this marks the test as skipped
     /// and returns 0.
     pub(crate) fn peak_memory(&self) -> u64 {
-        if !cfg!(target_os = "linux") {
-            super::skip("only Linux reports the peak memory of a process");
+        if super::lacks_linux("the peak memory of a process") {
             return 0;
         }
         let pid = self.child.id().expect("it runs");

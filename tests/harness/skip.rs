@@ -17,3 +17,12 @@ pub(crate) fn skip(reason: &str) {
         file.unwrap().write_all(line.as_bytes()).unwrap();
     }
 }
+
+/// Returns whether the running test must end, because it needs a `feature` that only Linux has.
+pub(crate) fn lacks_linux(feature: &str) -> bool {
+    let is_lacking = !cfg!(target_os = "linux");
+    if is_lacking {
+        skip(&format!("needs Linux, for {feature}"));
+    }
+    is_lacking
+}

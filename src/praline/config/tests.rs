@@ -188,10 +188,12 @@ fn members_that_contradict_each_other_are_named() {
 #[test]
 fn a_file_that_is_not_there_is_named() {
     let error = ClusterConfig::load(Path::new("nowhere/lab.toml"), &Settings::default());
+    let missing = std::fs::read("nowhere/lab.toml").unwrap_err();
     assert_eq!(
         error.unwrap_err().to_string(),
-        "cannot read the config `nowhere/lab.toml`: No such file or directory (os error 2); check the path given with \
-         `--config`"
+        format!(
+            "cannot read the config `nowhere/lab.toml`: {missing}; check the path given with `--config`"
+        )
     );
 }
 
@@ -385,7 +387,8 @@ fn a_key_file_must_be_private_and_of_the_pair() {
     assert_eq!(
         said(secret().unwrap_err()),
         format!(
-            "the key file `b.key` of b: cannot be read: No such file or directory (os error 2){LOST_KEY}"
+            "the key file `b.key` of b: cannot be read: {}{LOST_KEY}",
+            std::fs::read(&path).unwrap_err()
         )
     );
     let seed = |index: usize| {

@@ -81,10 +81,11 @@ fn a_slot_with_a_taken_port_is_skipped_unless_it_is_requested() {
     let other = TcpListener::bind(config.rpc_bind(&config.members[0])).unwrap();
     assert_eq!(slot::take(&config, root.path(), None).unwrap().member, 2);
     let error = slot::take(&config, root.path(), Some("node1")).unwrap_err();
+    let port_taken = TcpListener::bind(other.local_addr().unwrap()).unwrap_err();
     assert_eq!(
         error.to_string(),
         format!(
-            "Address already in use (os error 98): node1 cannot listen for clients on {}; stop the program that uses it, \
+            "{port_taken}: node1 cannot listen for clients on {}; stop the program that uses it, \
              or give this member another `rpc` address in the config",
             other.local_addr().unwrap()
         )

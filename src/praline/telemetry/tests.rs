@@ -177,11 +177,7 @@ Connect your wallet, your tests or cast to any node.
 
 #[test]
 fn only_a_build_of_the_dev_profile_names_the_fast_one() {
-    let is_dev = std::env::current_exe()
-        .unwrap()
-        .parent()
-        .unwrap()
-        .ends_with("debug/deps");
+    let is_dev = env!("PRALINE_BUILD_PROFILE") == "debug";
     let (stdout, _) = print_banner(Format::Text);
     assert_eq!(stdout.contains("`cargo install --locked --path .`"), is_dev);
 }

@@ -279,7 +279,6 @@ async fn no_write_is_lost_by_kills_a_lost_disk_a_new_member_or_a_restore() {
 }
 
 /// Returns a node's threads, its descriptors without the connections of clients, and its own memory in KiB.
-#[cfg(target_os = "linux")]
 fn usage(node: &mut Node) -> [u64; 3] {
     let process = format!("/proc/{}", node.program().id());
     let status = fs::read_to_string(format!("{process}/status")).unwrap();
@@ -302,9 +301,12 @@ fn usage(node: &mut Node) -> [u64; 3] {
     ]
 }
 
-#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn sleeping_chains_hold_no_thread_no_file_and_little_memory() {
+    if crate::harness::lacks_linux("/proc") {
+        return;
+    }
+
     let ((mut cluster, _networks), (count, _)) = (with_networks().await, sizes());
     for node in &cluster.nodes {
         node.ask("evm_mine", json!([])).await;

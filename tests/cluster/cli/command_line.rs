@@ -489,7 +489,6 @@ async fn an_unlocked_send_is_of_a_type_that_the_fork_has() {
     }
 }
 
-#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn a_closed_terminal_ends_it_as_ctrl_c_does() {
     let mut shell = std::process::Command::new("sh");

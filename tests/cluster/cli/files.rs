@@ -1,5 +1,4 @@
 //! Tries the options that name a file with the encodings and places that users' files have.
-#![cfg(target_os = "linux")]
 
 use crate::harness::{Program, Running, run, skip};
 use serde_json::json;

@@ -302,7 +302,7 @@ async fn a_config_says_what_flags_would_about_files_and_display() {
 
 #[tokio::test]
 async fn each_node_has_its_ipc_socket_and_removes_it() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = praline_test_features::socket_dir().unwrap();
     let port = free_ports(3).to_string();
     let args = [
         "--nodes",
@@ -409,9 +409,12 @@ async fn traces_come_without_the_log_of_the_nodes() {
     }
 }
 
-#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn a_node_listens_at_every_host() {
+    if crate::harness::lacks_linux("a second loopback address") {
+        return;
+    }
+
     let (_program, _dir, port) = single(&["--host", "localhost,127.0.0.1,127.0.0.2"], &[]).await;
     let mut node = node_at(&port);
     for host in ["127.0.0.1", "127.0.0.2"] {

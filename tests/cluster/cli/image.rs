@@ -1,5 +1,4 @@
 //! Runs the entry point and the health check of the Docker image, with its user and its variables.
-#![cfg(target_os = "linux")]
 
 use super::files::as_image_user;
 use crate::harness::{Program, eventually};

@@ -369,9 +369,11 @@ async fn a_killed_member_comes_back_without_its_memory() {
 #[tokio::test]
 async fn an_injected_fault_reaches_the_ipc_socket() {
     use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
-    let flags = ["--allow-faults", "--ipc", "one.ipc"];
-    let (_program, dir, _) = single(&flags, &[]).await;
-    let stream = tokio::net::UnixStream::connect(dir.path().join("one.ipc")).await;
+    let sockets = praline_test_features::socket_dir().unwrap();
+    let path = sockets.path().join("one.ipc");
+    let flags = ["--allow-faults", "--ipc", path.to_str().unwrap()];
+    let _running = single(&flags, &[]).await;
+    let stream = tokio::net::UnixStream::connect(&path).await;
     let mut stream = BufReader::new(stream.unwrap());
     for (call, expected) in [
         (

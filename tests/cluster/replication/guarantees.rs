@@ -272,9 +272,12 @@ async fn on_a_branch() {
     .await;
 }
 
-#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn with_little_free_memory() {
+    if crate::harness::lacks_linux("a limit on memory") {
+        return;
+    }
+
     let dir = tempfile::tempdir().unwrap();
     let limited = ["sh", "-c", r#"ulimit -d 524288; exec "$@""#, "sh"].map(str::to_owned);
     let (_program, node) = alone_with(&limited, dir.path(), &[LIKE]).await;

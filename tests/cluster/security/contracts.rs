@@ -54,6 +54,10 @@ async fn get(node: &Node, path: &str) -> String {
 
 #[tokio::test]
 async fn one_source_under_many_paths_ends_no_node() {
+    if crate::harness::lacks_linux("a limit on memory") {
+        return;
+    }
+
     let dir = tempfile::tempdir().unwrap();
     let (program, node) = capped(dir.path()).await;
     let (code, text) = ("0x60015000", source(0, 1_000_000));
@@ -80,6 +84,10 @@ async fn one_source_under_many_paths_ends_no_node() {
 
 #[tokio::test]
 async fn replaced_versions_of_a_contract_leave_the_memory() {
+    if crate::harness::lacks_linux("a limit on memory") {
+        return;
+    }
+
     let dir = tempfile::tempdir().unwrap();
     let (program, node) = capped(dir.path()).await;
     let mut peaks = Vec::new();

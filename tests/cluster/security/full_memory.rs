@@ -1,5 +1,4 @@
 //! Fills a node that may use 384 MiB in each way that a client can, and expects a refusal instead of an abort.
-#![cfg(target_os = "linux")]
 
 use crate::harness::{Cluster, Connection, Options, Running, eventually, network::DEV, run};
 use alloy::primitives::{B256, keccak256};
@@ -65,6 +64,10 @@ async fn created(node: &mut Running, kind: &str) -> Connection {
 
 #[tokio::test]
 async fn a_full_main_chain_still_reads_backs_up_and_resets() {
+    if crate::harness::lacks_linux("a limit on memory") {
+        return;
+    }
+
     for nodes in [1, 3] {
         let dir = tempfile::tempdir().unwrap();
         let mut node =
@@ -90,6 +93,10 @@ async fn a_full_main_chain_still_reads_backs_up_and_resets() {
 /// Pieces of this size leave the most memory mapped but unused.
 #[tokio::test]
 async fn three_nodes_can_be_filled_again_with_small_random_codes() {
+    if crate::harness::lacks_linux("a limit on memory") {
+        return;
+    }
+
     let dir = tempfile::tempdir().unwrap();
     let mut node = Running::start_through(&LIMITED.map(str::to_owned), dir.path(), 3, &[]).await;
     let words = std::iter::successors(Some(B256::ZERO), |word| Some(keccak256(word)));
@@ -104,6 +111,10 @@ async fn three_nodes_can_be_filled_again_with_small_random_codes() {
 
 #[tokio::test]
 async fn full_branches_and_named_chains_leave_room_for_the_main_chain() {
+    if crate::harness::lacks_linux("a limit on memory") {
+        return;
+    }
+
     for (kind, with_snapshots, limit) in [
         ("branch", false, "branch_bytes_max"),
         ("branch", true, "branch_bytes_max"),
@@ -126,6 +137,10 @@ async fn full_branches_and_named_chains_leave_room_for_the_main_chain() {
 
 #[tokio::test]
 async fn a_revert_frees_the_memory_of_snapshots() {
+    if crate::harness::lacks_linux("a limit on memory") {
+        return;
+    }
+
     let dir = tempfile::tempdir().unwrap();
     let mut node = Running::start_through(&LIMITED.map(str::to_owned), dir.path(), 1, &[]).await;
     let first = node.ask("evm_snapshot", json!([])).await;
@@ -140,6 +155,10 @@ async fn a_revert_frees_the_memory_of_snapshots() {
 
 #[tokio::test]
 async fn the_leader_refuses_for_a_smaller_follower() {
+    if crate::harness::lacks_linux("a limit on memory") {
+        return;
+    }
+
     let mut cluster = Cluster::planned(&Options::default());
     cluster.nodes[2].start_through(&LIMITED);
     let cluster = cluster.started().await;

@@ -1,5 +1,4 @@
 //! Runs nodes in a mocked control group of 512 MiB, whose usage the test sets.
-#![cfg(target_os = "linux")]
 
 use crate::{
     harness::{Cluster, Node, Options, alone_with, eventually, skip},

@@ -7,6 +7,8 @@ import { STRANGER } from './tools.mjs';
 const PHRASE = 'candy maple cake sugar pudding cream honey rich smooth crumble sweet treat';
 const [KEY, OTHER_KEY] = ['11', 'c2'].map((byte) => `0x${byte.repeat(32)}`);
 const WEI = `1${'0'.repeat(21)}`;
+/** Only Linux has a second loopback address for IPv4. */
+const SEVERAL_HOSTS = process.platform === 'linux' ? ['127.0.0.1,127.0.0.2'] : [];
 const switches = (names) => Object.fromEntries(names.split(' ').map((name) => [name, []]));
 
 const GANACHE = {
@@ -142,7 +144,7 @@ export const GROUPS = {
     },
     {
       '-p': ['PORT'],
-      '--host': ['127.0.0.1', '127.0.0.1,127.0.0.2'],
+      '--host': ['127.0.0.1', ...SEVERAL_HOSTS],
       '--ipc': ['my-socket'],
       '--allow-origin': ['*', 'http://localhost:3000'],
       '--threads': ['0', '2'],

@@ -225,7 +225,10 @@ fn a_read_of_a_missing_key_keeps_all_hashes() {
 
 /// An allocator rounds a size up, mimalloc to 64, 160 and 192 bytes among others.
 #[test]
-#[cfg(all(target_os = "linux", target_pointer_width = "64"))]
+#[cfg_attr(
+    not(all(target_os = "linux", target_pointer_width = "64")),
+    ignore = "needs 64-bit Linux, whose sizes these are"
+)]
 fn nodes_stay_within_their_size_classes() {
     use crate::leaf::{Account, Slot};
     let with_count = |size: usize| size + size_of::<usize>();

@@ -55,13 +55,14 @@ fn child_ignores_hangup() -> bool {
     ended.status().map_or(true, |status| status.success())
 }
 
-#[cfg(all(test, target_os = "linux"))]
+#[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used)]
 
     use super::*;
 
     #[test]
+    #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux, for /proc")]
     fn a_child_shows_whether_hangup_is_ignored() {
         let is_ignored = child_ignores_hangup();
         assert_eq!(Some(is_ignored), kernel_ignores_hangup());

@@ -146,7 +146,7 @@ impl Ipc {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn ipc_serves_unframed_values_and_subscriptions() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = praline_test_features::socket_dir().unwrap();
     let path = |node: usize| dir.path().join(format!("{node}.ipc"));
     let servers = Servers::configured(|config, node| config.ipc = Some(path(node))).await;
     let mode = std::fs::metadata(path(2)).unwrap().permissions().mode();
@@ -186,7 +186,7 @@ async fn ipc_serves_unframed_values_and_subscriptions() {
 /// Connections with running calls are never evicted, so these clients keep theirs.
 #[tokio::test(flavor = "multi_thread")]
 async fn tcp_clients_cannot_take_the_permits_of_ipc() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = praline_test_features::socket_dir().unwrap();
     let path = dir.path().join("one.ipc");
     let servers = Servers::configured(|config, node| {
         config.limits = Limits {
@@ -216,7 +216,7 @@ async fn tcp_clients_cannot_take_the_permits_of_ipc() {
 /// Without a permit for an extra call, a program's second call waits for its first one.
 #[tokio::test(flavor = "multi_thread")]
 async fn other_machines_leave_the_extra_calls_of_local_programs() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = praline_test_features::socket_dir().unwrap();
     let path = dir.path().join("one.ipc");
     let configure = |config: &mut RpcConfig, node: usize| {
         config.limits = Limits {
@@ -240,7 +240,7 @@ async fn other_machines_leave_the_extra_calls_of_local_programs() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_message_beyond_the_limit_ends_the_connection_alone() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = praline_test_features::socket_dir().unwrap();
     let path = dir.path().join("one.ipc");
     let servers = Servers::configured(|config, node| {
         config.limits = Limits {

@@ -40,7 +40,7 @@ fn values_end_with_their_last_bracket_however_the_bytes_come() {
 
 #[tokio::test]
 async fn a_file_left_by_a_crash_is_replaced_and_no_other() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = praline_test_features::socket_dir().unwrap();
     let path = dir.path().join("one.ipc");
     // As in a crash, the listener is closed and the file stays.
     drop(std::os::unix::net::UnixListener::bind(&path).unwrap());
@@ -63,7 +63,7 @@ async fn a_file_left_by_a_crash_is_replaced_and_no_other() {
 
 #[tokio::test]
 async fn the_socket_takes_no_connection_before_its_file_is_private() {
-    let dir = tempfile::tempdir().unwrap();
+    let dir = praline_test_features::socket_dir().unwrap();
     let path = dir.path().join("one.ipc");
     let _bound = bind_private(&path).unwrap();
     let mode = fs::metadata(&path).unwrap().permissions().mode();
