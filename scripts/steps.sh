@@ -28,7 +28,7 @@
 #   retry    the step runs once more after a failure. The client suites on clusters lack this word
 #            because they check safety properties throughout, and nextest retries by itself.
 #
-# shellcheck disable=SC2154 # scripts/test.sh sets `target` and `log`
+# shellcheck disable=SC2154 # scripts/test.sh sets `target`, `tiers` and `log`
 
 clients='build clients-install'
 projects="$clients projects-install"
@@ -43,6 +43,8 @@ step js-tracer               weekly  build            160 '+rust'               
 step tab                     named   install          450 '+rust'                           build_tab
 step clients-install         named   install           10 ''                                install_clients
 step pip                     named   install            1 '+python'                         install_python_clients
+step pytest                  named   install            1 'pip'                             install_python_packages requirements-pytest.txt
+step vyper                   named   install            1 'pip'                             install_python_packages requirements-vyper.txt
 step recipes-install         named   install            1 ''                                scripts/npm_install.sh tests/recipes
 step npm-install             named   install            1 ''                                scripts/npm_install.sh tests/npm
 step projects-install        named   install           10 ''                                node tests/projects/install.mjs
@@ -62,7 +64,7 @@ step upgrade                 second  alone             20 'build old +rust'     
 step page                    long    alone            290 "$projects browser proxy ~chromium retry" node tests/clients/page/run.mjs
 step tabs                    second  alone            170 "$clients tab browser ~chromium retry" test_tabs
 step machines                turns   alone             45 "$clients pip proxy"              node tests/clients/machines/run.mjs
-step web3-own                turns   alone             50 "$clients pip retry"              test_clients three web3_integration
+step web3-own                turns   alone             50 "$clients pytest retry"           test_clients three web3_integration
 step arm64                   weekly  alone           2000 "$projects pip +rust"             scripts/test_system.sh arm64
 step windows                 weekly  alone            800 "$projects pip arm64 +rust"       test_windows
 step pauses                  weekly  alone            550 "$clients proxy +rust ~linux"     test_with_pauses
@@ -86,8 +88,8 @@ step script                  second  shared             5 ''                    
 step rustdoc                 turns   shared:cargo     200 '+rust'                           as_one_test scripts/check.sh --docs
 step features                turns   shared:cargo     200 '+rust'                           as_one_test scripts/check.sh --features
 step clients-on-branch       turns   shared           170 "$clients pip"                    test_clients branch
-step recipes                 turns   shared           120 "$clients pip recipes-install retry" test_folder tests/recipes
-step measured                turns   shared           150 "$projects pip retry"             test_files measured/{test,builds.test}.mjs
+step recipes                 turns   shared           120 "$clients pytest recipes-install retry" test_folder tests/recipes
+step measured                turns   shared           150 "$projects vyper retry"           test_files measured/{test,builds.test}.mjs
 step month                   turns   shared            25 'build'                           scripts/bench.sh --month --short
 step clients-on-one          weekly  shared           200 "$clients pip retry"              test_clients one
 step clients-on-two-of-three weekly  shared           200 "$clients pip"                    test_clients two-of-three
@@ -146,7 +148,12 @@ write_notices() { scripts/package.sh notices "$log/notices"; }
 build_packages() { scripts/package.sh "$log/packages"; }
 
 # The contracts are compiled here, so that suites that run side by side only read them.
-install_clients() { scripts/npm_install.sh tests/clients && node tests/clients/lib/contracts.mjs >/dev/null; }
+install_clients() {
+    # The dev dependencies are for browsers, which the short run does not use.
+    local omitted=''
+    ! has "$tiers" preview || is_selected browser || omitted=--omit=dev
+    scripts/npm_install.sh tests/clients $omitted && node tests/clients/lib/contracts.mjs >/dev/null
+}
 
 install_peers() { scripts/npm_install.sh tests/projects/plugin && scripts/npm_install.sh tests/projects/like; }
 
@@ -154,9 +161,14 @@ install_python_clients() {
     local environment="$target/python" wanted=tests/clients/python/requirements.txt
     if ! cmp -s "$wanted" "$environment/installed.txt"; then
         rm -rf "$environment"
-        python3 -m venv "$environment" && "$environment/bin/pip" install --quiet --disable-pip-version-check -r "$wanted" &&
-            cp "$wanted" "$environment/installed.txt"
+        python3 -m venv "$environment" && install_python_packages requirements.txt && cp "$wanted" "$environment/installed.txt"
     fi
+}
+
+install_python_packages() {
+    "$target/python/bin/pip" install --quiet --disable-pip-version-check -r "tests/clients/python/$1" && return
+    echo "If a package has no wheel for $(python3 --version) yet, pip needs Python's C headers (on Debian, python3-dev)." >&2
+    return 1
 }
 
 install_tool() { unpack_tool "$@" || { echo "$1 is missing, so its tests cannot run" && may_skip; }; }

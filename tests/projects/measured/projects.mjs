@@ -19,7 +19,7 @@ export const FORGE = { skip: !existsSync(forge) && `npm has no forge for ${machi
 
 /** The compiler in the environment of Python's clients, and the options of a test that needs it. */
 export const vyper = join(dirname(process.env.PRALINE_PYTHON ?? '/usr/bin/python3'), 'vyper');
-export const VYPER = { skip: FORGE.skip || (!existsSync(vyper) && 'the step `pip` installs Vyper') };
+export const VYPER = { skip: FORGE.skip || (!existsSync(vyper) && 'the step `vyper` installs Vyper') };
 
 function write(project, files) {
   for (const [path, text] of Object.entries(files)) {
