@@ -50,7 +50,6 @@ step npm-install             named   install            1 ''                    
 step projects-install        named   install           10 ''                                node tests/projects/install.mjs
 step peers-install           named   install            1 ''                                install_peers
 step lints                   second  install           30 '+python'                         scripts/lint.sh
-step notices                 named   install            1 '+rust'                           write_notices
 step site                    weekly  install           60 ''                                as_one_test scripts/site.sh
 step proxy                   named   install            1 ''                                install_proxies
 step promtool                named   install            1 ''                                install_tool promtool prometheus
@@ -77,10 +76,10 @@ step projects-on-three       second  shared:projects   30 "$projects"           
 step drop-in                 long    shared:projects  450 "$projects recipes-install retry" test_drop_in
 step projects-on-one         turns   shared:projects   30 "$projects retry"                 node tests/projects/run.mjs one
 step clients-on-three        first   shared           170 "$clients pip"                    test_clients three
-step wheel                   second  shared           300 "$clients notices +python retry"  tests/python/run.sh
+step wheel                   second  shared           300 "$clients +python retry"          tests/python/run.sh
 step plugin                  long    shared           300 "$peers retry"                    test_files plugin/{test,failures.test}.mjs
 step like                    long    shared           250 "$peers retry"                    test_files like/{test,{options,habits,answers}.test}.mjs commands/test.mjs
-step npm                     second  shared           200 'build tab npm-install notices +python retry' test_npm
+step npm                     second  shared           200 'build tab npm-install +python retry' test_npm
 step stand-ins               long    shared           140 "$peers retry"                    test_stand_ins
 step java                    second  shared            60 "$clients ~java"                  tests/java/run.sh
 step alerts                  second  shared             5 'build promtool ~promtool retry'  test_folder tests/clients/machines
@@ -101,6 +100,7 @@ step geth-forks              weekly  shared:go        350 "$clients pip ~go"    
 step amsterdam               weekly  shared:go        600 "$projects pip ~go ~java"         test_amsterdam
 step newest-geth             weekly  shared:go        300 "$clients ~go"                    tests/go/newest.sh
 step commands                weekly  shared           700 "$peers"                          test_command_lines
+step notices                 weekly  shared           500 '+rust'                           test_files ../npm/notices/test.mjs
 step offline                 weekly  shared           140 "$clients pip"                    as_one_test node tests/clients/offline.mjs
 step anvils                  weekly  shared           120 "$projects"                       test_anvils
 step hardhats                weekly  shared           120 "$peers retry"                    test_older_hardhats
@@ -141,9 +141,6 @@ embed_release_tab() {
 build_tab() { is_selected tab-release || PRALINE_TAB_PROFILE=tab-dev scripts/browser.sh --build-tab; }
 
 build_last_release() { [[ -n "${PRALINE_OLD:-}" ]] || scripts/old.sh --last >"$log/old"; }
-
-# The target directory keeps them for the packages, whose tests run side by side.
-write_notices() { scripts/package.sh notices "$log/notices"; }
 
 build_packages() { scripts/package.sh "$log/packages"; }
 

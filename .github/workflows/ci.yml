@@ -43,7 +43,6 @@ jobs:
         with:
           path: |
             ~/.cargo/registry
-            target/about-*/bin
             target/debug/.fingerprint
             target/debug/build
             target/debug/deps

@@ -14,12 +14,7 @@ const tried = (command) => execFileSync(process.execPath, [smoke, command], { en
 
 function assertNotices(folder) {
   const notices = readFileSync(join(folder, 'LICENSE-THIRD-PARTY'), 'utf8');
-  assert.match(notices, /^imbl \S+: MPL-2\.0.*\n +https:/m, 'MPL asks for the place of the source');
-  assert.match(notices, /Copyright .* Tokio Contributors/);
-  assert.match(notices, /Copyright .* Pieter Wuille/, 'a bundled C library');
-  assert.match(notices, /^boa_engine /m, 'a feature of releases');
-  assert.match(notices, /^wasm-bindgen /m, 'the node for tabs');
-  assert.match(notices, /^windows-sys /m, 'another system');
+  assert.equal(notices, readFileSync(join(packages, 'LICENSE-THIRD-PARTY'), 'utf8'));
 }
 
 test('the npm package with the binaries has the notices of their libraries', () => {

@@ -37,7 +37,12 @@ copyFileSync(join(dirname(program), 'simulator'), join(built, 'simulator'));
 spawnSync('strip', [join(built, 'praline'), join(built, 'simulator')], { stdio: 'ignore' });
 
 const packages = join(folder, 'packages');
-execFileSync(join(root, 'scripts/package.sh'), [packages], { stdio: 'inherit', env: { ...process.env, PRALINE_BUILT: built } });
+mkdirSync(packages);
+writeFileSync(join(packages, 'LICENSE-THIRD-PARTY'), 'The step `notices` tests the real text.\n');
+for (const step of ['binaries', 'archives']) {
+  const env = { ...process.env, PRALINE_BUILT: built };
+  execFileSync(join(root, 'scripts/package.sh'), [step, packages], { stdio: 'inherit', env });
+}
 // The stand-ins for ganache have their tests in `ganache/`.
 const tarballs = readFileSync(join(packages, 'npm-tarballs.txt'), 'utf8').trim().split('\n').filter((file) => !basename(file).startsWith('praline-ganache'));
 

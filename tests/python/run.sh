@@ -22,6 +22,7 @@ for other in linux-x64 linux-arm64 darwin-x64 darwin-arm64 win32-x64; do
 done
 # Without its symbols, the program is packed twice as fast.
 strip -o "$work/packages/$system/praline" "$program" || cp "$program" "$work/packages/$system/praline"
+echo "The weekly steps test the real notices." >"$work/packages/LICENSE-THIRD-PARTY"
 GITHUB_REPOSITORY=example/praline scripts/package.sh wheels "$work/packages"
 
 # The compiler of the tests' contracts.
