@@ -47,3 +47,30 @@ jobs:
           tool: cargo-deny@0.19.0,cargo-nextest
       - run: sudo apt-get update && sudo apt-get install --yes valgrind
       - run: scripts/test.sh ${{ matrix.step }}
+  newcomer:
+    name: README's commands with the newest tools
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-latest, macos-latest]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
+        with:
+          node-version: latest
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.x"
+          check-latest: true
+      - run: rustup toolchain install stable --profile minimal && rustup default stable
+      - name: Serve three nodes with cargo run
+        run: |
+          cargo run -- --version
+          cargo run &
+          trap 'kill $!' EXIT
+          for port in 8545 8546 8547; do
+            curl --fail --silent --show-error --retry 30 --retry-delay 1 --retry-all-errors "http://127.0.0.1:$port/readyz"
+          done
+      - run: scripts/test.sh
