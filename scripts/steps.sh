@@ -73,6 +73,7 @@ step sweeps                  weekly  alone            300 'build +rust'         
 step fork-seeds              weekly  shared           120 'build +rust'                     test_fork_seeds
 step go                      second  shared:go        150 "$clients ~go"                    tests/go/run.sh
 step projects-on-three       second  shared:projects   30 "$projects"                       node tests/projects/run.mjs three
+step debugger                second  shared:projects  100 "$projects retry"                 test_debugger
 step drop-in                 long    shared:projects  450 "$projects recipes-install retry" test_drop_in
 step projects-on-one         turns   shared:projects   30 "$projects retry"                 node tests/projects/run.mjs one
 step clients-on-three        first   shared           170 "$clients pip"                    test_clients three
@@ -227,9 +228,16 @@ test_folder() {
     node -e "import('./tests/clients/lib/runner.mjs').then(({ runFolder }) => runFolder('$1', '$step')).then(process.exit)"
 }
 
+# Call trees, failed checks and storage layouts need a real compiler, so they have few unit tests.
+# This selection runs for every commit, however slow the machine is.
+test_debugger() {
+    test_files stacks/{lines,why}.test.mjs coverage/checks.test.mjs &&
+        PRALINE_COVERAGE_SETS=misleading,variables-5 test_files coverage/values.test.mjs
+}
+
 test_drop_in() {
-    test_files drop-in.test.mjs stacks/test.mjs stacks/{lines,profile,remembered,sourcify,failures,why,vitest}.test.mjs \
-        coverage/{accuracy,values,checks}.test.mjs guides/test.mjs
+    test_files drop-in.test.mjs stacks/test.mjs stacks/{profile,remembered,sourcify,failures,vitest}.test.mjs \
+        coverage/{accuracy,values}.test.mjs guides/test.mjs
 }
 
 test_stand_ins() { scripts/npm_install.sh tests/npm/ganache && test_files ../npm/ganache/{api,install,members,runners}.test.mjs; }

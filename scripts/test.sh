@@ -26,7 +26,7 @@ source scripts/tools.sh
 # The steps whose turn it is take about this many seconds together.
 turn_seconds=300
 # These steps, and after them those of the tier `long`, are left out to end within this time.
-run_seconds_max=${PRALINE_RUN_SECONDS:-4080}
+run_seconds_max=${PRALINE_RUN_SECONDS:-4680}
 
 # Records a row of the table in variables, because the bash of macOS has no associative arrays.
 known=''

@@ -42,7 +42,7 @@ test('CI always runs the packages and the tabs, and gives each long step a turn'
   for (const index of long.keys()) {
     const listing = run('.ci/run', ['--list'], index.toString(16).padStart(7, '0'));
     const selected = lines(listing);
-    for (const name of ['rust', 'tab', 'tabs', 'wheel', 'go', 'java', 'clients-on-three']) {
+    for (const name of 'rust debugger tab tabs wheel go java clients-on-three'.split(' ')) {
       assert.ok(selected.includes(name), name);
     }
     const leftOut = /left out.*scripts\/test.sh (.*)/.exec(listing.stderr)[1].split(' ');
