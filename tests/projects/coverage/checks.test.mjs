@@ -2,6 +2,7 @@
 // reads the variables of accuracy.test.mjs. `PRALINE_COVERAGE_SHOW=all` prints every explanation.
 
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { test } from 'node:test';
 import { Interface } from 'ethers';
@@ -22,8 +23,11 @@ const seed = env.PRALINE_COVERAGE_SEED ?? '1';
 
 /** The percentage of failed checks that must be explained, for a set without its own minimum. */
 const EXPLAINED_MIN = { plain: 90, optimizer: 90, viaIR: 80 };
-/** The percentage of the shown values that the test must be able to verify. */
-const VERIFIED_MIN = 50;
+/** The percentage of the shown values that the manual claims to be verified, and its sets. */
+const MANUAL = readFileSync(new URL('../../../docs/compatibility.md', import.meta.url), 'utf8');
+const VERIFIED_MIN = Number(/(\d+) % of the named values/.exec(MANUAL)[1]);
+const MANUAL_SETS = ['tokens', 'uniswap', 'morpho', 'solady', 'pools', 'governance', 'accounts'];
+const total = { values: 0, verified: 0 };
 /** A reader would not find the value behind a longer name. */
 const NAME_MAX = 250;
 const CHECKS = ['reason', 'customError', 'unknownError', 'panic', 'noReason'];
@@ -150,8 +154,19 @@ for (const name of sets) {
           checks >= (minimumsOf(name, build, { checks }).checks ?? EXPLAINED_MIN[build]),
           summary,
         );
-        assert.ok((100 * counts.verified) / counts.values >= VERIFIED_MIN, summary);
+
+        total.values += counts.values;
+        total.verified += counts.verified;
+        const verified = (100 * counts.verified) / counts.values;
+        assert.ok(verified >= (minimumsOf(name, build, {}).verified ?? VERIFIED_MIN), summary);
       });
     }
+  });
+}
+
+if (MANUAL_SETS.every((name) => sets.includes(name))) {
+  test('all sets together have the share of verified values that the manual claims', () => {
+    const verified = Math.round((100 * total.verified) / total.values);
+    assert.ok(verified >= VERIFIED_MIN, JSON.stringify(total));
   });
 }

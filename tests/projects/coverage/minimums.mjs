@@ -1,5 +1,6 @@
 // Keeps the percentage of each kind of fact that a set must show in a build. After an improvement,
-// `PRALINE_REWRITE=1` records what a run has measured, less a margin for other seeds.
+// `PRALINE_REWRITE=1` records what a run has measured, less a margin for other seeds. It never
+// lowers a minimum.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,7 +14,7 @@ export function minimumsOf(set, build, shares) {
   if (process.env.PRALINE_REWRITE) {
     const measured = Object.entries(shares).map(([kind, share]) => [
       kind,
-      Math.floor(MARGIN * share),
+      Math.max(Math.floor(MARGIN * share), all[key]?.[kind] ?? 0),
     ]);
     all[key] = { ...all[key], ...Object.fromEntries(measured.filter(([, least]) => least > 0)) };
     const lines = Object.keys(all)
