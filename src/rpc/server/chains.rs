@@ -1,9 +1,6 @@
 //! Gives each named chain in memory its URLs, and serves the other members for it.
 
-use super::{
-    members,
-    shared::{Shared, stopped},
-};
+use super::{members, shared::Shared};
 use praline_replica::chains::{ChainHost, NamedChain};
 use std::sync::Arc;
 use tokio::{runtime::Handle, sync::Semaphore};
@@ -27,7 +24,7 @@ pub(super) fn start(shared: &Arc<Shared>, connections: &Arc<Semaphore>) {
         runtime: Handle::current(),
     });
     chains.serve(Arc::<ForChains>::downgrade(&server));
-    tokio::spawn(async move { stopped(&mut server.shared.stop.clone()).await });
+    tokio::spawn(async move { server.shared.drained().await });
 }
 
 impl ChainHost for ForChains {

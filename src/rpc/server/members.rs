@@ -2,7 +2,7 @@
 
 use super::{
     serve_http,
-    shared::{EVICTION_TIME, Link, Shared, admit, stopped},
+    shared::{EVICTION_TIME, Link, Shared, admit},
 };
 use crate::context::{
     host::blocking,
@@ -70,14 +70,14 @@ pub(super) fn start(shared: &Arc<Shared>, connections: &Arc<Semaphore>) {
                 context.node.rules.compare(peers).await;
             }
         };
-        let mut stop = server.shared.stop.clone();
         tokio::select! {
-            () = stopped(&mut stop) => {}
-            () = server.keep_filters() => {}
-            () = reporting => {}
-            () = comparing, if context.named.is_none() => {}
-            () = context.closed() => {}
-        }
+                    // A poll that is still running would otherwise miss its notice, and remove its filter.
+        () = server.shared.drained() => {}
+                    () = server.keep_filters() => {}
+                    () = reporting => {}
+                    () = comparing, if context.named.is_none() => {}
+                    () = context.closed() => {}
+                }
     });
 }
 

@@ -55,6 +55,8 @@ pub(super) struct Common {
     /// Whether paths such as `/1` are branches.
     pub(super) numbered_branches: bool,
     pub(super) stop: watch::Receiver<bool>,
+    /// Has a receiver for each open connection.
+    pub(super) open_connections: watch::Sender<()>,
     /// The idle connections of this machine.
     pub(super) local_idle: ConnectionLimiter,
     /// The idle connections of other machines.
@@ -92,6 +94,7 @@ impl Shared {
             page: config.page,
             numbered_branches: config.numbered_branches,
             stop,
+            open_connections: watch::Sender::default(),
             local_idle: ConnectionLimiter::default(),
             remote_idle: ConnectionLimiter::default(),
             remote_permits: Arc::new(Semaphore::new((limits.connections / 2).max(1))),
@@ -128,6 +131,12 @@ impl Shared {
         &self.incoming[caller.quota.group as usize]
     }
 
+    /// Waits until the server has stopped, and its last connection has closed.
+    pub(super) async fn drained(&self) {
+        stopped(&mut self.stop.clone()).await;
+        self.open_connections.closed().await;
+    }
+
     /// Returns the path in the server's URL.
     pub(super) fn rpc_path(&self) -> &str {
         self.endpoint.as_deref().unwrap_or("/")
@@ -153,6 +162,7 @@ pub(super) struct Link {
     pub(super) threads: Arc<Semaphore>,
     /// Held until the connection closes, even after an upgrade to a WebSocket.
     _permits: (OwnedSemaphorePermit, Option<OwnedSemaphorePermit>),
+    _open: watch::Receiver<()>,
 }
 
 impl Link {
@@ -174,6 +184,7 @@ impl Link {
             slot: idle.register(),
             threads: threads_of_connection(&shared.main().node.limits),
             _permits: (permit, remote_permit),
+            _open: shared.open_connections.subscribe(),
         }
     }
 }

@@ -86,8 +86,8 @@ const metrics = await (await fetch(`${machines.direct('a')}/metrics`)).text();
 for (const [name] of block('yaml').matchAll(/praline_\w+/g)) assert.match(metrics, new RegExp(`^${name}\\b`, 'm'));
 
 await sleep(1500);
-for (const name of NAMES) {
-  await machines.kill(name);
+for (const [name, signal] of [...NAMES.map((one) => [one, 'SIGKILL']), [NAMES[0], 'SIGTERM']]) {
+  await machines.kill(name, signal);
   await sleep(downMs);
   await machines.restart(name);
   await sleep(1000);

@@ -108,8 +108,8 @@ export class Machines {
     if (!this.isDelayed) await this.call('cluster_delay', [DELAY_MS]);
   }
 
-  async kill(name) {
-    this.programs[name].child.kill('SIGKILL');
+  async kill(name, signal) {
+    this.programs[name].child.kill(signal);
     await this.programs[name].ended;
   }
 

@@ -28,13 +28,14 @@ async fn the_leader_is_killed_under_load() {
 }
 
 #[tokio::test]
-async fn one_leader_after_the_other_is_killed_under_load() {
+async fn one_leader_after_the_other_is_killed_or_stopped_under_load() {
     let mut cluster = Cluster::start(&Options::for_elections()).await;
     let load = Load::start(&cluster, 12).await;
-    for _ in 0..3 {
+    for signal in ["KILL", "TERM", "KILL", "TERM", "KILL"] {
         load.more(100).await;
         let leader = cluster.leader().await;
-        cluster.nodes[leader].kill().await;
+        cluster.nodes[leader].program().signal(signal);
+        cluster.nodes[leader].ended().await;
         load.more(100).await;
         cluster.nodes[leader].restart().await;
         // A read waits until the node has caught up. Then the next node can be killed.

@@ -178,7 +178,14 @@ async fn filter_changes(call: Call, id: String) -> RpcResult {
     };
     let hashes = stored_changes(call.clone(), id.clone()).await?;
     let transactions = whole_transactions::of_hashes(&call, &hashes).await;
-    if transactions.is_err() {
+    // After an outage, a poll with the same key gets the same hashes at another member.
+    let is_repeatable = |error: &RpcError| {
+        call.key.is_some() && error.may_happen().is_some() && peers_of(&call, &id).is_some()
+    };
+    if transactions
+        .as_ref()
+        .is_err_and(|error| !is_repeatable(error))
+    {
         // The hashes are read, and a filter must have no gap.
         uninstall_filter(call, id).await?;
     }

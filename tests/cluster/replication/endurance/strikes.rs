@@ -16,6 +16,9 @@ pub(super) enum Strike {
     KillFollower,
     KillLeaderAndAnother,
     KillAll,
+    /// A node gets SIGTERM, and starts again.
+    StopLeader,
+    StopFollower,
     HaltLeader,
     HaltFollower,
     HaltAll,
@@ -31,13 +34,15 @@ pub(super) enum Strike {
 }
 
 /// The choice of faults; a fault that is listed more often is more frequent.
-const ALL: [Strike; 20] = [
+const ALL: [Strike; 22] = [
     Strike::KillLeader,
     Strike::KillLeader,
     Strike::KillLeader,
     Strike::KillFollower,
     Strike::KillLeaderAndAnother,
     Strike::KillAll,
+    Strike::StopLeader,
+    Strike::StopFollower,
     Strike::HaltLeader,
     Strike::HaltLeader,
     Strike::HaltLeader,
@@ -136,6 +141,16 @@ pub(super) async fn strike(
         Strike::KillFollower => kill(cluster, &[another], time).await,
         Strike::KillLeaderAndAnother => kill(cluster, &[leader, another], time).await,
         Strike::KillAll => kill(cluster, &everyone, time).await,
+        Strike::StopLeader | Strike::StopFollower => {
+            let place = if strike == Strike::StopLeader {
+                leader
+            } else {
+                another
+            };
+            cluster.nodes[place].stop().await;
+            sleep(time).await;
+            restart(cluster, place).await;
+        }
         Strike::HaltLeader => stand_still(cluster, &[leader], time).await,
         Strike::HaltFollower => stand_still(cluster, &[another], time).await,
         Strike::HaltAll => stand_still(cluster, &everyone, time).await,
