@@ -182,7 +182,7 @@ impl Member {
         }
     }
 
-    fn cluster_watch(
+    pub(super) fn cluster_watch(
         &self,
         config: &ClusterConfig,
         printer: Option<Printer>,
@@ -202,6 +202,7 @@ impl Member {
             timeout,
             remedy,
             printer,
+            shared_reporter: None,
         }
     }
 

@@ -63,6 +63,7 @@ pub(super) struct Shared {
     pub(super) chains: ChainSettings,
     pub(super) printer: Printer,
     pub(super) output: Output,
+    pub(super) reporter: super::watch::SharedReporter,
     /// The location of the data, if this process runs all members.
     pub(super) root: Option<DataRoot>,
     /// `None` until the config has its final accounts.
@@ -110,6 +111,17 @@ impl Shared {
         }
     }
 
+    /// Reports lost members and new leaders, to the member's clients and in the terminal.
+    fn watch_cluster(&self, member: &Member) {
+        let timeout = Duration::from_millis(self.config.timing.write_timeout_ms);
+        let runs_all = self.root.is_some();
+        let has_news = !runs_all || self.config.members.len() > 1;
+        let printer = has_news.then(|| self.printer.clone());
+        let mut watch = member.cluster_watch(&self.config, printer, !runs_all, timeout);
+        watch.shared_reporter = runs_all.then(|| Arc::clone(&self.reporter));
+        tokio::spawn(watch.run());
+    }
+
     /// Starts a member's RPC server.
     async fn serve(&self, member: &mut Member, requests: &Requests) -> Result<(), NodeError> {
         if self.root.is_some() {
@@ -135,7 +147,7 @@ impl Shared {
                 listeners: Listeners::bind(&self.config, config, PortChoice::Flag)?,
             };
             let mut member = self.start_member(slot).await?;
-            tokio::spawn(member.watch_cluster(&self.config, None));
+            self.watch_cluster(&member);
             self.serve(&mut member, requests).await?;
             Ok::<_, NodeError>(member)
         };
@@ -310,11 +322,8 @@ impl Nodes {
 
     /// Begins to report the cluster's state and the chain's events, and to dump at intervals.
     pub(crate) fn watch(&mut self) {
-        let shared = &self.shared;
         for member in &self.members {
-            // The user sees all members of this process.
-            let printer = shared.root.is_none().then(|| shared.printer.clone());
-            tokio::spawn(member.watch_cluster(&shared.config, printer));
+            self.shared.watch_cluster(member);
         }
         if let (Some(printing), Some(first)) = (self.printing.take(), self.members.first()) {
             // A task of its own would wake another thread for each write.

@@ -5,6 +5,7 @@
 
 use super::dir::data_dir::LOCK_FILE;
 use crate::telemetry::Printer;
+use parking_lot::Mutex;
 use praline_chain::archive::StoreError;
 use praline_consensus::Consensus;
 use praline_net::Tokio;
@@ -13,6 +14,7 @@ use serde_json::json;
 use std::{
     collections::BTreeSet,
     path::{Path, PathBuf},
+    sync::Arc,
     time::{Duration, Instant},
 };
 use tokio::sync::oneshot;
@@ -21,6 +23,8 @@ use tokio::sync::oneshot;
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 /// The interval between checks of the data directory.
 const DIR_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+pub(super) type SharedReporter = Arc<Mutex<Reporter>>;
 
 /// Watches the cluster around one member.
 #[derive(Debug)]
@@ -35,6 +39,8 @@ pub(super) struct ClusterWatch {
     pub(super) remedy: String,
     /// The printer for changes.
     pub(super) printer: Option<Printer>,
+    /// What the process has printed, if it runs all members.
+    pub(super) shared_reporter: Option<SharedReporter>,
 }
 
 impl ClusterWatch {
@@ -47,7 +53,12 @@ impl ClusterWatch {
     }
 
     async fn watch(&self) {
-        let (mut since, mut reporter) = (None, Reporter::default());
+        let mut since = None;
+        let reporter = self.shared_reporter.clone().unwrap_or_default();
+        if self.shared_reporter.is_some() {
+            reporter.lock().begin_with(self.check(None));
+        }
+
         loop {
             let isolation = self.replica.peers().and_then(|peers| peers.isolation());
             let partition = isolation.filter(|isolation| isolation.is_partition);
@@ -61,13 +72,19 @@ impl ClusterWatch {
             }
             let is_long = since.is_some_and(|since| since.elapsed() >= self.timeout);
             self.replica.set_outage(waiting.clone().filter(|_| is_long));
+            let is_cut_off = partition.is_some();
             let waiting = waiting.or(partition.map(|partition| partition.reason));
             if let Some(printer) = &self.printer {
                 let waiting = match waiting {
                     None => self.lost_votes().await,
                     waiting => waiting,
                 };
-                for line in reporter.after(self.check(waiting)) {
+                let seen = self.check(waiting);
+                // Of the members of one process, the first one that is not cut off reports.
+                let reports = self.shared_reporter.is_none()
+                    || (!is_cut_off && seen.here.first() == Some(&self.replica.status().name));
+                let lines = reports.then(|| reporter.lock().after(seen));
+                for line in lines.unwrap_or_default() {
                     printer.text(&line);
                     printer.json(&json!({ "event": "cluster", "message": line }));
                 }
@@ -99,10 +116,17 @@ impl ClusterWatch {
             .members
             .iter()
             .find(|peer| Some(peer.id) == status.leader);
+        // A frozen member keeps its connections.
+        let peers = self
+            .replica
+            .peers()
+            .map(|peers| peers.all())
+            .unwrap_or_default();
+        let is_silent = |id| peers.iter().any(|peer| peer.id == id && !peer.responds);
         let names = |reachable: bool| {
             let members = status.members.iter();
             members
-                .filter(|peer| peer.reachable == reachable)
+                .filter(|peer| (peer.reachable && !is_silent(peer.id)) == reachable)
                 .map(|peer| peer.member.name.clone())
                 .collect()
         };
@@ -126,7 +150,7 @@ struct Observation {
 
 /// Tracks the state that was printed. A member that has never connected is not reported as lost.
 #[derive(Debug, Default)]
-struct Reporter {
+pub(super) struct Reporter {
     last: Observation,
     waiting: Option<String>,
     leader: Option<String>,
@@ -135,6 +159,14 @@ struct Reporter {
 }
 
 impl Reporter {
+    /// Takes the first state as printed, because the banner already lists the members.
+    fn begin_with(&mut self, seen: Observation) {
+        if self.leader.is_none() {
+            self.leader = seen.leader;
+            self.here = seen.here;
+        }
+    }
+
     /// Returns lines about the changes since the last check.
     fn after(&mut self, seen: Observation) -> Vec<String> {
         if self.last != seen {

@@ -111,6 +111,7 @@ pub(crate) async fn start(
         root,
         declared: None,
         is_forked_by_other: false,
+        reporter: Arc::default(),
     };
     let (rows, members) = start_members(&shared, slots, &surveys).await?;
     let continues = changes.is_some();
