@@ -67,6 +67,10 @@ pub(crate) struct Node {
     /// The replays of the last traced blocks.
     pub(crate) replays: Arc<KeptReplays>,
     pub(crate) kept_failures: KeptFailures,
+    /// The recent events, for the sockets of gateways.
+    pub(crate) journal: Journal,
+    /// The last signed transactions whose hashes this member has returned, the newest first.
+    pub(crate) acknowledged: parking_lot::Mutex<std::collections::VecDeque<B256>>,
     /// The origin at which this machine reaches the node's page, if it serves one.
     pub(crate) page_origin: std::sync::OnceLock<String>,
     pub(crate) on_request: OnRequest,
@@ -116,6 +120,7 @@ impl Node {
             metrics: None,
             contracts: Arc::default(),
             meter: None,
+            acknowledged: parking_lot::Mutex::default(),
             replays: Arc::default(),
             kept_failures: KeptFailures::default(),
             page_origin: std::sync::OnceLock::new(),

@@ -217,7 +217,11 @@ pub(crate) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> 
         _ => None,
     };
     let outcome = match (call.send(write).await, estimated) {
-        (Err(_), _) if let Some(hash) = signed.filter(|hash| is_repeated(call, *hash)) => {
+        (Err(error), _)
+            if let Some(hash) = signed
+                && error.may_happen().is_none()
+                && is_repeated(call, hash).await =>
+        {
             Outcome::Transaction(hash)
         }
         (Err(error), Some(asked)) => {
@@ -227,6 +231,11 @@ pub(crate) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> 
     };
     match outcome {
         Outcome::Transaction(hash) => {
+            if signed.is_some() && call.node.peers().is_some() {
+                let mut acknowledged = call.node.acknowledged.lock();
+                acknowledged.truncate(ACKNOWLEDGED_MAX - 1);
+                acknowledged.push_front(hash);
+            }
             printing::sent(&call.context, hash);
             waiting::watch(call, hash);
             Ok(hash)
@@ -237,19 +246,29 @@ pub(crate) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> 
     }
 }
 
-/// Returns whether a refused transaction is probably a proxy's repetition of one that a failed member has passed on.
-fn is_repeated(call: &Call, hash: B256) -> bool {
+const ACKNOWLEDGED_MAX: usize = 256;
+
+/// Returns whether a refused transaction probably repeats one that a failed member has passed on.
+async fn is_repeated(call: &Call, hash: B256) -> bool {
     /// The age up to which a mined transaction counts, by the chain's time.
     const SECONDS_MAX: u64 = 30;
-    let is_unkeyed = call.caller.attempt.is_some() && call.key.is_none();
     let peers = call
         .node
         .peers()
-        .filter(|_| is_unkeyed && call.branch.is_none());
+        .filter(|_| call.key.is_none() && call.branch.is_none());
     if !peers.is_some_and(|peers| peers.all().iter().any(|peer| !peer.responds)) {
         return false;
     }
-    let view = View::new(call.backend.local(), Arc::clone(call.backend.archive()), 0);
+
+    // A client that has got the hash from this member sends its transaction again on purpose.
+    if !call.caller.is_forwarded && call.node.acknowledged.lock().contains(&hash) {
+        return false;
+    }
+
+    // The leader may have refused the transaction before this member has applied it.
+    let Ok(view) = Box::pin(call.view()).await else {
+        return false;
+    };
     let (chain, mined) = (view.chain(), view.transaction(hash).ok().flatten());
     let oldest = chain.head().header.timestamp.saturating_sub(SECONDS_MAX);
     chain.pool().get(&hash).is_some()
