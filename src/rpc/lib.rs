@@ -1,7 +1,7 @@
 //! Implements JSON-RPC for one node: the methods, and a server for HTTP, WebSocket and IPC.
 //!
 //! ```text
-//! server/     sockets, HTTP, WebSocket, IPC (feature `server`)
+//! server/     sockets, HTTP, WebSocket, IPC, the gateway (feature `server`)
 //! endpoint/   a URL's target: a chain and its layers; dispatch, branches, chaos URLs
 //! adapters/   the parameters, results and errors of anvil, ganache and Hardhat
 //! methods/    tables of names and functions, by namespace; forwarding on a fork
@@ -58,6 +58,9 @@ pub use protocol::{
     like::Like,
     limits::{CallGas, Limits},
 };
+#[cfg(feature = "server")]
+#[doc(hidden)]
+pub use server::gateway;
 #[cfg(feature = "server")]
 pub use server::{
     PageFile, RpcServer,

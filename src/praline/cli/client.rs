@@ -134,21 +134,26 @@ struct Envelope {
     error: Option<ErrorObjectOwned>,
 }
 
+/// Parses a node's URL, and returns it with a client for HTTP that can reach it.
+pub(super) fn connector(url: &str) -> Result<(Client, Url), CallError> {
+    let is_fit = |url: &Url| matches!(url.scheme(), "http" | "https");
+    let parsed = Url::parse(url).ok().filter(is_fit);
+    let url = parsed.ok_or_else(|| CallError::Url(url.to_owned()))?;
+    let tls = praline_upstream::tls_config().map_err(CallError::Http)?;
+    let mut builder = Client::builder()
+        .redirect(Policy::none())
+        .tls_backend_preconfigured(tls);
+    let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
+    if url.scheme() == "http" || is_loopback_host(host) {
+        builder = builder.no_proxy();
+    }
+    Ok((builder.build()?, url))
+}
+
 impl Node {
     /// Creates the client for `http://host:port/path` or `https://host/path`.
     pub(super) fn new(url: &str, limit: Duration) -> Result<Self, CallError> {
-        let is_fit = |url: &Url| matches!(url.scheme(), "http" | "https");
-        let parsed = Url::parse(url).ok().filter(is_fit);
-        let url = parsed.ok_or_else(|| CallError::Url(url.to_owned()))?;
-        let tls = praline_upstream::tls_config().map_err(CallError::Http)?;
-        let mut builder = Client::builder()
-            .redirect(Policy::none())
-            .tls_backend_preconfigured(tls);
-        let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
-        if url.scheme() == "http" || is_loopback_host(host) {
-            builder = builder.no_proxy();
-        }
-        let http = builder.build()?;
+        let (http, url) = connector(url)?;
         Ok(Self { http, url, limit })
     }
 

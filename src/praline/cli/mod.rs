@@ -27,6 +27,7 @@ mod flags;
 pub(crate) mod foreground;
 mod ganache;
 mod gas;
+mod gateway;
 mod health;
 mod instances;
 mod keys;
@@ -79,6 +80,8 @@ enum CliError {
     Transfer(#[from] transfer::TransferError),
     #[error(transparent)]
     Status(#[from] status::StatusError),
+    #[error(transparent)]
+    Gateway(#[from] praline_rpc::gateway::GatewayError),
     #[error(transparent)]
     Health(#[from] health::HealthError),
     #[error(transparent)]
@@ -268,6 +271,7 @@ fn run(task: Task, printer: &Printer) -> Result<(), CliError> {
         Command::Browser(browser) => browser::run(&browser, printer),
         Command::Keys(keys) => keys::run(&keys, printer),
         Command::Status(status) => status::run(&status, printer),
+        Command::Gateway(flags) => gateway::run(&flags, printer),
         Command::Health => health::run(printer),
         Command::Member(member) => member::run(member, printer),
         Command::Snapshot(action) => snapshot::run(&action, printer),

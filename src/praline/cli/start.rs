@@ -187,7 +187,7 @@ where
     block_on_threads(None, future)
 }
 
-fn block_on_threads<E>(
+pub(super) fn block_on_threads<E>(
     threads: Option<usize>,
     future: impl Future<Output = Result<(), E>>,
 ) -> Result<(), CliError>

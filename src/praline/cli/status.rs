@@ -3,7 +3,7 @@
 use super::{
     CliError,
     client::{self, CallError},
-    flags::StatusFlags,
+    flags::{ConfigFlag, StatusFlags},
     start,
 };
 use crate::{
@@ -73,19 +73,29 @@ impl Row {
     }
 }
 
+/// Returns the name and the URL of each member in the config.
+fn configured_members(flag: &ConfigFlag) -> Result<Vec<(String, String)>, CliError> {
+    let config = start::load(flag.path.as_deref(), &Settings::default())?;
+    let members = config
+        .members
+        .into_iter()
+        .map(|configured| configured.member);
+    Ok(members
+        .map(|member| (member.name, format!("http://{}", member.rpc_address)))
+        .collect())
+}
+
+/// Returns the URLs of the cluster's present members, or those of the config if none responds.
+pub(super) async fn member_urls(flag: &ConfigFlag) -> Result<Vec<String>, CliError> {
+    let members = configured_members(flag)?.into_iter();
+    let mut rows = join_all(members.map(|(name, url)| request_status(name, url))).await;
+    follow(&mut rows).await;
+    Ok(rows.into_iter().map(|row| row.url).collect())
+}
+
 pub(super) fn run(flags: &StatusFlags, printer: &Printer) -> Result<(), CliError> {
     let targets: Vec<(String, String)> = if flags.urls.is_empty() {
-        let config = start::load(flags.config.path.as_deref(), &Settings::default())?;
-        config
-            .members
-            .iter()
-            .map(|m| {
-                (
-                    m.member.name.clone(),
-                    format!("http://{}", m.member.rpc_address),
-                )
-            })
-            .collect()
+        configured_members(&flags.config)?
     } else {
         flags
             .urls

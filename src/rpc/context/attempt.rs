@@ -13,8 +13,9 @@ use praline_chain::{
 };
 use praline_types::RequestId;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
+use tokio::sync::OwnedSemaphorePermit;
 
-/// One HTTP request that may be repeated.
+/// One HTTP request, or one message of a gateway's socket, that may be repeated.
 #[derive(Debug, Default)]
 pub(crate) struct Attempt {
     key: Option<Vec<u8>>,
@@ -22,6 +23,11 @@ pub(crate) struct Attempt {
     calls: Mutex<B256Map<u64>>,
     is_turned_away: AtomicBool,
     may_have_effect: AtomicBool,
+    /// A gateway repeats the request after any outage, and not only in a partition.
+    pub(crate) is_of_gateway: bool,
+    /// The permit that holds back the later calls of its socket.
+    turn: Mutex<Option<OwnedSemaphorePermit>>,
+    subscriptions: Mutex<Vec<(String, Option<String>)>>,
 }
 
 impl Attempt {
@@ -30,6 +36,32 @@ impl Attempt {
             key: key.map(<[u8]>::to_vec),
             ..Self::default()
         }
+    }
+
+    pub(crate) fn of_gateway(key: Option<&[u8]>, turn: Option<OwnedSemaphorePermit>) -> Self {
+        Self {
+            is_of_gateway: true,
+            turn: Mutex::new(turn),
+            ..Self::new(key)
+        }
+    }
+
+    /// Lets the later calls of its socket begin.
+    pub(crate) fn end_turn(&self) {
+        self.turn.lock().take();
+    }
+
+    /// Records a subscription that has ended, or has begun with these parameters.
+    pub(crate) fn note_subscription(&self, id: String, params: Option<String>) {
+        self.subscriptions.lock().push((id, params));
+    }
+
+    pub(crate) fn take_subscriptions(&self) -> Vec<(String, Option<String>)> {
+        std::mem::take(&mut self.subscriptions.lock())
+    }
+
+    pub(crate) fn may_have_effect(&self) -> bool {
+        self.may_have_effect.load(Relaxed)
     }
 
     /// Returns the key of one of its calls, by the call's id, method and parameters.

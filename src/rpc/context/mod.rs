@@ -15,6 +15,7 @@ pub(crate) mod failures;
 pub(crate) mod filters;
 pub(crate) mod gathered;
 pub(crate) mod host;
+pub(crate) mod journal;
 pub(crate) mod logs;
 pub(crate) mod meter;
 pub(crate) mod node;
@@ -145,6 +146,11 @@ impl Context {
             .as_deref()
             .filter(|_| cfg!(feature = "server"))
             .map(NamedChain::name)
+    }
+
+    /// Returns the key of this replicated chain in the node's journal.
+    pub(crate) fn chain_key(&self) -> journal::ChainKey {
+        self.named.as_deref().map(NamedChain::number)
     }
 
     /// Returns the other members' servers of this chain, or of the one from which this branch stems.

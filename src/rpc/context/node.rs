@@ -4,6 +4,7 @@ use super::{
     access::Policy,
     contracts::Contracts,
     host::Host,
+    journal::Journal,
     meter::Meter,
     report::{kept_failures::KeptFailures, request_log::OnRequest, usage::Usage},
     rules::Rules,
@@ -105,6 +106,7 @@ impl Node {
     pub(crate) fn new(limits: Limits, host: Arc<dyn Host>) -> Self {
         Self {
             workers: Workers::new(Arc::clone(&host), &limits),
+            journal: Journal::new(limits.filter_bytes / 4),
             limits,
             host,
             policy: Policy::default(),

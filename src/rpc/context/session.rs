@@ -42,7 +42,7 @@ pub(crate) enum Topic {
 /// A subscription of a connection.
 #[derive(Clone, Debug)]
 pub(crate) struct Subscription {
-    id: String,
+    pub(crate) id: String,
     topic: Topic,
     delivered: Arc<Delivered>,
     /// What it holds until its end: the memory of its criteria, and the mining of a branch.
@@ -103,6 +103,20 @@ impl Session {
             _held: Arc::new(held),
         });
         Ok(id)
+    }
+
+    /// Lets the subscription at `index` continue one of another member. Returns whether it exists.
+    pub(crate) fn resume(&self, index: usize, id: String, was_notified: bool) -> bool {
+        let mut subscriptions = self.subscriptions.lock();
+        let Some(subscription) = Arc::make_mut(&mut subscriptions).get_mut(index) else {
+            return false;
+        };
+        subscription.id = id;
+        if was_notified && matches!(subscription.topic, Topic::Logs(_)) {
+            // The client may have logs of any block.
+            subscription.delivered = Arc::new(Delivered::new(0));
+        }
+        true
     }
 
     /// Ends a subscription; returns whether it existed.

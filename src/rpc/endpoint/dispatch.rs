@@ -192,15 +192,21 @@ impl Endpoint {
         let may_happen = result.as_ref().err().and_then(RpcError::may_happen);
         let isolation = may_happen.and_then(|_| self.context.node.isolation());
         if let Some(attempt) = &caller.attempt {
-            // A signed transaction has an effect once.
+            // A signed transaction has an effect once, but a gateway must report even that effect.
             let is_repeatable = method.concurrency == Concurrency::Reads
-                || method.names[0] == "eth_sendRawTransaction";
+                || (method.names[0] == "eth_sendRawTransaction" && !attempt.is_of_gateway);
             if !is_repeatable && may_happen != Some(false) {
                 attempt.note_effect();
             }
-            if isolation
-                .as_ref()
-                .is_some_and(|isolation| isolation.is_partition)
+
+            // A shortage of memory concerns all members, and its message names the remedy.
+            let gateway_retries = attempt.is_of_gateway
+                && may_happen.is_some()
+                && self.context.backend.memory_shortage().is_none();
+            if gateway_retries
+                || isolation
+                    .as_ref()
+                    .is_some_and(|isolation| isolation.is_partition)
             {
                 attempt.turn_away();
             }
@@ -241,11 +247,15 @@ impl Endpoint {
         check_parameters(params.unwrap_or_default(), limit)?;
         let (mut call, _cancel) = Call::new(&self.context, name, caller);
         call.allowance = method.allowance();
-        if let (Some(attempt), Some(id)) = (&caller.attempt, request.id)
+        if let Some(attempt) = &caller.attempt
             && method.concurrency != Concurrency::Reads
         {
             call.key = attempt
-                .key_of([id, name, params.unwrap_or_default()])
+                .key_of([
+                    request.id.unwrap_or_default(),
+                    name,
+                    params.unwrap_or_default(),
+                ])
                 .map(Arc::new);
         }
         let span = tracing::debug_span!("rpc", method = name);

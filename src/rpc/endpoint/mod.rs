@@ -31,6 +31,7 @@ use crate::{
     protocol::{
         error::RpcError,
         jsonrpc::{self, Message},
+        limits::Limits,
         response::Reply,
     },
 };
@@ -46,6 +47,25 @@ use std::{
 /// All methods by name, which all endpoints share.
 static METHODS: LazyLock<HashMap<&'static str, &'static Method>> = LazyLock::new(registry::by_name);
 
+/// Returns the id of each call in a message, with its method if that exists.
+pub(crate) fn calls_in<'a>(
+    message: &'a [u8],
+    limits: &Limits,
+) -> Vec<(Option<&'a str>, Option<&'static Method>)> {
+    let describe = |entry: dispatch::Entry<'a>| match entry {
+        Ok(request) => (request.id, METHODS.get(&*request.method).copied()),
+        Err(malformed) => (malformed.id.or(Some("null")), None),
+    };
+    match jsonrpc::parse(message, limits) {
+        Ok(Message::Single(entry)) => vec![describe(entry)],
+        Ok(Message::Batch(texts)) => texts
+            .into_iter()
+            .map(|text| describe(jsonrpc::entry(text, limits)))
+            .collect(),
+        Err(_) => vec![(Some("null"), None)],
+    }
+}
+
 /// Serves the messages of all connections to one URL.
 #[derive(Debug)]
 pub(crate) struct Endpoint {
@@ -54,7 +74,7 @@ pub(crate) struct Endpoint {
     layers: Vec<Arc<dyn Layer>>,
     methods: &'static HashMap<&'static str, &'static Method>,
     /// The endpoint that this one wraps. Holding it keeps a branch from expiring.
-    _base: Option<Arc<Self>>,
+    base: Option<Arc<Self>>,
 }
 
 impl Endpoint {
@@ -64,7 +84,7 @@ impl Endpoint {
             layers: RpcFault::of(&context.node).into_iter().collect(),
             context,
             methods: &METHODS,
-            _base: None,
+            base: None,
         }
     }
 
@@ -74,12 +94,17 @@ impl Endpoint {
             context: Arc::clone(&self.context),
             layers: self.layers.iter().cloned().chain([layer]).collect(),
             methods: self.methods,
-            _base: Some(self),
+            base: Some(self),
         }
     }
 
     pub(crate) fn context(&self) -> &Arc<Context> {
         &self.context
+    }
+
+    /// Returns whether other members serve this URL, too, unlike a branch or a chaos URL.
+    pub(crate) fn is_replicated(&self) -> bool {
+        self.base.is_none() && self.context.branch.is_none() && self.context.peers().is_some()
     }
 
     pub(crate) fn node(&self) -> &Node {

@@ -159,7 +159,12 @@ pub(super) async fn run(
         .and_then(|params| names_in(call.method, params))
         .unwrap_or_default();
     // Behind a proxy, one URL would lead to two chains in turn.
-    if let Some(new) = new.filter(|_| call.caller.is_forwarded)
+    let is_of_gateway = call
+        .caller
+        .attempt
+        .as_ref()
+        .is_some_and(|attempt| attempt.is_of_gateway);
+    if let Some(new) = new.filter(|_| call.caller.is_forwarded || is_of_gateway)
         && let Some(peer) = owner(peers, new).await
     {
         return Err(RpcError::server(format!(

@@ -1,6 +1,7 @@
 //! Estimates the memory size of blocks, to enforce limits and to decide when to use a blocking thread.
 
 use praline_chain::block::BlockRecord;
+use praline_replica::api::ChainEvent;
 
 /// The total size of blocks that may be searched or formatted without a blocking thread, in bytes.
 pub(crate) const SHORT_BYTES: usize = 256 * 1024;
@@ -32,4 +33,13 @@ fn sizes(block: &BlockRecord) -> impl Iterator<Item = usize> {
         .iter()
         .flat_map(|record| record.receipt.logs());
     inputs.chain(logs.map(|log| LOG_BYTES + log.data.data.len()))
+}
+
+/// Returns the size of the blocks in an event.
+pub(crate) fn event_bytes(event: &ChainEvent) -> usize {
+    match event {
+        ChainEvent::Block(block) => block_bytes(block),
+        ChainEvent::Removed(blocks) => blocks.iter().map(|block| block_bytes(block)).sum(),
+        _ => 0,
+    }
 }

@@ -37,6 +37,7 @@ impl ChainHost for ForChains {
 
     fn closed(&self, chain: &NamedChain) {
         self.shared.urls.remove_named(chain);
+        self.shared.main().node.journal.close(Some(chain.number()));
     }
 
     fn needs(&self, chain: &NamedChain) -> bool {

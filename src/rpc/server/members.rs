@@ -56,6 +56,7 @@ pub(super) fn start(shared: &Arc<Shared>, connections: &Arc<Semaphore>) {
         lacks_filters: Notify::new(),
     });
     peers.listen(Arc::<ForMembers>::downgrade(&server));
+    server.restart_journal();
     tokio::spawn(async move {
         let (context, peers) = (server.shared.main(), &server.peers);
         let reporting = async {
@@ -82,6 +83,15 @@ pub(super) fn start(shared: &Arc<Shared>, connections: &Arc<Semaphore>) {
 }
 
 impl ForMembers {
+    fn restart_journal(&self) {
+        let context = self.shared.main();
+        let last_entry = || context.backend.local().last_entry().index;
+        context
+            .node
+            .journal
+            .restart(context.chain_key(), last_entry);
+    }
+
     /// Fetches the filters whenever this member lacks them.
     async fn keep_filters(&self) {
         let filters = &self.shared.main().filters;
@@ -181,11 +191,17 @@ impl ForMembers {
 
 impl Listener for ForMembers {
     fn applied(&self, index: LogIndex, events: &[ChainEvent], notice: Option<&[u8]>) {
-        self.shared.main().filters.applied(index, events, notice);
+        let context = self.shared.main();
+        context.filters.applied(index, events, notice);
+        context
+            .node
+            .journal
+            .record(context.chain_key(), events, || context.node.host.uptime());
     }
 
     fn replaced(&self, index: LogIndex) {
         self.shared.main().filters.replaced(index);
+        self.restart_journal();
         self.lacks_filters.notify_one();
     }
 

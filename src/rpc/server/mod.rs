@@ -6,6 +6,7 @@
 mod chains;
 pub(crate) mod config;
 mod contracts;
+pub mod gateway;
 mod host;
 mod http;
 mod incoming;
@@ -26,7 +27,7 @@ pub(super) use shared::IsLocal;
 use crate::{
     context::{access::Client, caller::Caller, cluster_watch, report::narration::Narration},
     endpoint::{embedded::EmbeddedRpc, urls::Urls},
-    protocol::limits::Group,
+    protocol::limits::{Group, Limits},
 };
 use config::{Listen, RpcConfig};
 use futures::future::join;
@@ -316,6 +317,16 @@ fn accept_remote(stream: TcpStream, shared: &Arc<Shared>, connections: &Arc<Sema
     });
 }
 
+fn http_builder(limits: &Limits) -> http1::Builder {
+    let mut builder = http1::Builder::new();
+    builder
+        .timer(TokioTimer::new())
+        .header_read_timeout(limits.idle)
+        .max_buf_size(limits.head_bytes.max(HEAD_BYTES_MIN))
+        .max_header_size(limits.head_bytes.max(HEAD_BYTES_MIN));
+    builder
+}
+
 /// Serves the requests of a connection until it closes.
 async fn serve_http<S>(stream: S, shared: Arc<Shared>, link: Link)
 where
@@ -331,11 +342,7 @@ where
         let (shared, link) = (Arc::clone(&shared), Arc::clone(&own));
         async move { http::respond(request, &shared, &link).await }
     });
-    let connection = http1::Builder::new()
-        .timer(TokioTimer::new())
-        .header_read_timeout(limits.idle)
-        .max_buf_size(limits.head_bytes.max(HEAD_BYTES_MIN))
-        .max_header_size(limits.head_bytes.max(HEAD_BYTES_MIN))
+    let connection = http_builder(limits)
         .serve_connection(TokioIo::new(stream), service)
         .with_upgrades();
     tokio::pin!(connection);

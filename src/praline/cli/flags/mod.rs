@@ -36,8 +36,8 @@ pub(super) use proof::{BackupFlags, ReplayFlags, RestoreFlags, VerifyFlags};
 pub(super) use settings::key_of;
 pub(super) use tools::{
     BrowserFlags, ConfigFlag, CoverageFlags, ExportFlags, ForkAction, ForkExportFlags, GasFlags,
-    InstancesAction, KeysFlags, PublishFlags, SimFlags, SnapshotAction, StatusFlags, TokenAction,
-    TraceFlags, TransferFlags,
+    GatewayFlags, InstancesAction, KeysFlags, PublishFlags, SimFlags, SnapshotAction, StatusFlags,
+    TokenAction, TraceFlags, TransferFlags,
 };
 pub(super) use values::random_phrase;
 
@@ -51,6 +51,7 @@ Examples:
   praline node                                  start one of three nodes as a separate process
   praline node --config lab.toml --node node2   start a specific node of your config file
   praline status                                show which nodes lead, lag behind or are down
+  praline gateway                               serve one URL that survives the loss of any node
   praline keys --count 3                        generate node keys for your config file
   praline --nodes 1 --detach                    run a node in the background
   cast block-number -r http://127.0.0.1:8546    connect a client to any of the nodes
@@ -137,6 +138,8 @@ pub(super) enum Command {
     Keys(KeysFlags),
     /// Show the state of a cluster's nodes
     Status(StatusFlags),
+    /// Serve one URL that keeps working when a node fails
+    Gateway(GatewayFlags),
     /// Check that the node of this container is ready, on whichever port it listens
     Health,
     /// Import blocks from a file into a running chain

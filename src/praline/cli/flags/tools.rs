@@ -86,6 +86,27 @@ pub(in crate::cli) struct StatusFlags {
 }
 
 #[derive(Debug, Args)]
+pub(in crate::cli) struct GatewayFlags {
+    /// URL of each member, for example http://127.0.0.1:9545 [default: the members in the config file]
+    #[arg(value_name = "URL")]
+    pub(in crate::cli) urls: Vec<String>,
+    #[command(flatten)]
+    pub(in crate::cli) config: ConfigFlag,
+    /// Port of the gateway, for HTTP and WebSocket
+    #[arg(
+        short,
+        long,
+        default_value_t = 8600,
+        env = "PRALINE_GATEWAY_PORT",
+        help_heading = "Server"
+    )]
+    pub(in crate::cli) port: u16,
+    /// IP address on which the gateway listens
+    #[arg(long, value_name = "IP_ADDR", default_value = "127.0.0.1", value_parser = praline_rpc::parse_host, env = "PRALINE_GATEWAY_HOST", help_heading = "Server")]
+    pub(in crate::cli) host: IpAddr,
+}
+
+#[derive(Debug, Args)]
 pub(in crate::cli) struct TransferFlags {
     /// File of RLP-encoded blocks
     #[arg(value_name = "FILE")]

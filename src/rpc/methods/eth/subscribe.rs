@@ -22,6 +22,10 @@ pub(super) const METHODS: &[Method] = methods![
 
 async fn subscribe(call: Call, topic: String, options: Option<Anything>) -> RpcResult {
     let session = Arc::<Session>::from_call(call.clone()).await?;
+    let recorded = call.caller.attempt.as_ref().map(|attempt| {
+        let options = options.as_ref().map_or("null", |Anything(json)| json);
+        (attempt, format!(r#"["{topic}",{options}]"#))
+    });
     let topic = match topic.as_str() {
         "newHeads" => Topic::Heads,
         "logs" => logs(&call, options)?,
@@ -51,7 +55,11 @@ async fn subscribe(call: Call, topic: String, options: Option<Anything>) -> RpcR
         call.context.chain().await?;
     }
     let held = (reservation, call.watch());
-    Ok(Json::text(&session.subscribe(topic, held)?))
+    let id = session.subscribe(topic, held)?;
+    if let Some((attempt, params)) = recorded {
+        attempt.note_subscription(id.clone(), Some(params));
+    }
+    Ok(Json::text(&id))
 }
 
 /// Reads the options, whose type depends on the topic.
@@ -93,6 +101,12 @@ fn receipts(call: &Call, options: Option<Anything>) -> Result<Topic, RpcError> {
     Ok(Topic::Receipts(hashes.into_iter().collect()))
 }
 
-async fn unsubscribe(session: Arc<Session>, id: String) -> RpcResult {
-    Ok(Json::bool(session.unsubscribe(&id)))
+async fn unsubscribe(call: Call, id: String) -> RpcResult {
+    let existed = Arc::<Session>::from_call(call.clone())
+        .await?
+        .unsubscribe(&id);
+    if let Some(attempt) = call.caller.attempt.as_ref().filter(|_| existed) {
+        attempt.note_subscription(id, None);
+    }
+    Ok(Json::bool(existed))
 }

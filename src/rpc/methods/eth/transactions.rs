@@ -361,6 +361,17 @@ async fn sync_receipt(call: &Call, hash: B256, timeout_ms: Option<u64>) -> RpcRe
 /// Returns a receiver that is notified of each new block. A separate task drains the events: a call is not polled while
 /// its client does not read, and would retain all events in the shared queue.
 pub(super) fn new_blocks(call: &Call) -> watch::Receiver<()> {
+    // The block may depend on a later call of the same socket.
+    if let Some(attempt) = call
+        .caller
+        .attempt
+        .as_ref()
+        .filter(|attempt| attempt.is_of_gateway)
+    {
+        attempt.note_effect();
+        attempt.end_turn();
+    }
+
     let (sender, blocks) = watch::channel(());
     let (mut events, watcher) = (call.events.subscribe(), call.watch());
     call.node.host.spawn(Box::pin(async move {

@@ -18,16 +18,45 @@ use crate::{
     },
     server::{
         config::Allowed,
+        gateway::wire,
         shared::{Link, Shared},
         socket::websocket,
     },
 };
 use hyper::{
-    Method, Request, Response, StatusCode,
+    HeaderMap, Method, Request, Response, StatusCode,
     body::Incoming,
     header::{self, HeaderValue},
 };
 use std::{net::IpAddr, sync::Arc};
+
+/// Restores the `Host` that a gateway's client has sent, so that the usual checks apply to it.
+/// Returns a refusal if the gateway serves another cluster.
+pub(super) fn enter_from_gateway(
+    headers: &mut HeaderMap,
+    shared: &Shared,
+) -> Option<Response<Parts>> {
+    let wanted = headers
+        .get(wire::CLUSTER)?
+        .to_str()
+        .ok()
+        .and_then(|id| id.parse().ok());
+    if wanted != shared.main().backend.cluster_id() {
+        return Some(text(
+            StatusCode::SERVICE_UNAVAILABLE,
+            "This node belongs to another cluster.\n",
+        ));
+    }
+
+    let (_, host) = headers
+        .get(wire::CLIENT_URL)?
+        .to_str()
+        .ok()?
+        .split_once("://")?;
+    let host = host.parse().ok()?;
+    headers.insert(header::HOST, host);
+    None
+}
 
 /// Returns the caller of a request, and the reason if it is denied.
 pub(super) async fn admit(

@@ -9,6 +9,7 @@ use crate::{
     endpoint::Endpoint,
     protocol::limits::Limits,
     server::{
+        gateway::wire,
         incoming::{self, Room, SPEED_INTERVAL},
         shared::{Link, Shared},
     },
@@ -23,7 +24,7 @@ use std::{sync::Arc, time::Duration};
 use tokio::time::timeout;
 
 /// The header that is the same in all attempts of a proxy or a client.
-const IDEMPOTENCY_KEY: &str = "idempotency-key";
+pub(crate) const IDEMPOTENCY_KEY: &str = "idempotency-key";
 /// The time for which the rest of a refused body is read.
 const DISCARD_LIMIT: Duration = Duration::from_secs(10);
 /// The pause in such a body after which its connection is closed.
@@ -41,7 +42,13 @@ pub(super) async fn respond(
     let key = request.headers().get(IDEMPOTENCY_KEY);
     let key = key.map(HeaderValue::as_bytes).filter(|key| !key.is_empty());
     let may_move = caller.is_forwarded && endpoint.node().peers().is_some();
-    let attempt = (key.is_some() || may_move).then(|| Arc::new(Attempt::new(key)));
+    let attempt = (key.is_some() || may_move).then(|| {
+        Arc::new(if request.headers().contains_key(wire::CLUSTER) {
+            Attempt::of_gateway(key, None)
+        } else {
+            Attempt::new(key)
+        })
+    });
     let (body, _room) = match read_body(request.into_body(), memory, limits).await {
         Ok(whole) => whole,
         Err(response) => return response,
@@ -56,6 +63,9 @@ pub(super) async fn respond(
     let mut response = Box::pin(respond_to(&body, endpoint, &caller, link)).await;
     if attempt.asks_for_repetition() {
         *response.status_mut() = StatusCode::SERVICE_UNAVAILABLE;
+        if attempt.may_have_effect() {
+            response.headers_mut().insert(wire::MAY_HAPPEN, 1.into());
+        }
     }
     response
 }
@@ -99,7 +109,7 @@ enum Unread {
 type ReservedBody = (Vec<u8>, Room);
 
 /// Reads a complete body into `memory`, or returns the error response.
-pub(super) async fn read_body(
+pub(in crate::server) async fn read_body(
     mut body: Incoming,
     memory: &incoming::Incoming,
     limits: &Limits,

@@ -12,6 +12,7 @@ use crate::{
     protocol::limits::Group,
     server::{
         config::Allowed,
+        gateway::wire,
         shared::{Link, Shared},
     },
 };
@@ -47,16 +48,8 @@ pub(crate) fn caller(
         members.map(|member| member.member.rpc_address).collect()
     });
     let client = of(headers, link.is_local, is_own_page);
-    let is_foreign = is_foreign(headers, client);
     let is_forwarded = client != Client::Local && is_forwarded(headers);
-    let place = if is_foreign {
-        Group::ForeignPages
-    } else if link.is_local && !is_forwarded {
-        Group::Local
-    } else {
-        Group::Remote
-    };
-    let group = place.with_token(grant.is_some());
+    let group = place(headers, link.is_local, is_own_page).with_token(grant.is_some());
     let quota = context.node.workers.quota(group);
     let threads = match group {
         Group::ForeignPages => &quota.threads,
@@ -78,8 +71,21 @@ pub(crate) fn caller(
     }
 }
 
+/// Returns the group of a request's sender, regardless of its token.
+pub(crate) fn place(headers: &HeaderMap, is_local: bool, is_own_page: bool) -> Group {
+    match of(headers, is_local, is_own_page) {
+        Client::Local => Group::Local,
+        client if is_foreign(headers, client) => Group::ForeignPages,
+        _ if is_local && !is_forwarded(headers) => Group::Local,
+        _ => Group::Remote,
+    }
+}
+
 /// Returns the URL to which a request was sent, without its path. A proxy may have terminated TLS.
-fn server_url(headers: &HeaderMap) -> Option<Arc<str>> {
+pub(crate) fn server_url(headers: &HeaderMap) -> Option<Arc<str>> {
+    if let Some(url) = headers.get(wire::CLIENT_URL) {
+        return url.to_str().ok().map(Arc::from);
+    }
     let host = headers.get(header::HOST)?.to_str().ok()?;
     let scheme = if is_secure(headers) { "https" } else { "http" };
     Some([scheme, "://", host].concat().into())

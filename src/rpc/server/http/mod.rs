@@ -4,7 +4,7 @@
 mod admission;
 mod backup;
 mod beacon;
-mod call;
+pub(super) mod call;
 mod chains;
 pub(crate) mod client;
 mod cors;
@@ -14,12 +14,13 @@ pub(crate) mod parts;
 mod pool;
 mod probes;
 mod relay;
-mod response;
+pub(super) mod response;
 mod route;
 pub(crate) mod token;
 mod typos;
 
 use super::{
+    gateway::wire,
     shared::{Link, Shared},
     socket::websocket,
 };
@@ -50,6 +51,9 @@ pub(super) async fn respond(
     shared: &Arc<Shared>,
     link: &Arc<Link>,
 ) -> Result<Response<ResponseBody>, Infallible> {
+    if let Some(refusal) = admission::enter_from_gateway(request.headers_mut(), shared) {
+        return Ok(refusal.map(Either::Left));
+    }
     typos::collapse_slashes(&mut request, shared.endpoint.as_deref());
     let peers = shared.main().node.peers().filter(|_| link.front.is_none());
     // The member that serves a relayed request reads its token.
@@ -72,6 +76,13 @@ pub(super) async fn respond(
         && target != Target::Main
         && refusal(&request, target, &caller, false, shared).is_none()
     {
+        let finds_owner = request.headers().contains_key(wire::FIND_OWNER);
+        let misdirected = || {
+            Some(text(
+                StatusCode::MISDIRECTED_REQUEST,
+                "Try another member.\n",
+            ))
+        };
         match Box::pin(relay::member_for(
             &request,
             shared.main().peers().unwrap_or(peers),
@@ -79,6 +90,11 @@ pub(super) async fn respond(
         ))
         .await
         {
+            // A relayed socket would also end with this member.
+            Ok(Some(_)) if finds_owner && websocket::is_upgrade(&request) => {
+                refused = misdirected()
+            }
+            Err(_) if finds_owner => refused = misdirected(),
             Ok(Some(peer)) => {
                 *request.uri_mut() = uri;
                 request
@@ -201,6 +217,9 @@ async fn route(
     if is_get && is_health && !websocket::is_upgrade(&request) {
         return text(StatusCode::OK, "ok\n");
     }
+    if is_get && path == READY && !websocket::is_upgrade(&request) {
+        return ready(shared, request.uri().query());
+    }
     if let Target::Command(name, command) = target {
         let (main, _cancel) = Call::new(shared.main(), "", &caller);
         let done = pool::command(&main, &shared.urls.branches, name, command).await;
@@ -227,9 +246,6 @@ async fn route(
         Method::POST => call::respond(request, &endpoint, &caller, shared, link).await,
         Method::GET if opens_websocket(&request, shared) => {
             open_websocket(request, endpoint, caller, shared, link)
-        }
-        Method::GET | Method::HEAD if request.uri().path() == READY => {
-            ready(shared, request.uri().query())
         }
         Method::GET | Method::HEAD if request.uri().path() == METRICS => metrics(shared),
         Method::GET | Method::HEAD if request.uri().path().starts_with(beacon::PREFIX) => {

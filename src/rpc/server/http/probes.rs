@@ -2,10 +2,14 @@
 
 use super::{
     parts::Parts,
-    response::{TEXT, plain, text},
+    response::{JSON, TEXT, plain, text},
 };
-use crate::{context::report::metrics::Metrics, server::shared::Shared};
+use crate::{
+    context::report::metrics::Metrics,
+    server::{gateway::wire, shared::Shared},
+};
 use hyper::{Response, StatusCode, header::HeaderValue};
+use praline_replica::api::ClusterStatus;
 
 /// The path for load balancers.
 pub(super) const HEALTH: &str = "/healthz";
@@ -29,29 +33,57 @@ const READY_LAG_MAX: u64 = 100;
 /// Reports whether the node can serve reads and writes: it must have a majority, a leader, few
 /// entries left to apply, and memory.
 pub(super) fn ready(shared: &Shared, query: Option<&str>) -> Response<Parts> {
-    let status = shared.main().backend.status();
+    let context = shared.main();
+    let status = context.backend.status();
+    let problem = problem_with_cluster(shared, &status);
+    if query == Some(wire::PROBE_QUERY) {
+        context
+            .node
+            .journal
+            .note_gateway(context.node.host.uptime());
+        let leader = status
+            .members
+            .into_iter()
+            .find(|member| Some(member.id) == status.leader);
+        let report = wire::Report {
+            cluster: context.backend.cluster_id(),
+            name: status.name,
+            leader: leader.map(|leader| leader.member.name),
+            problem,
+        };
+        return plain(
+            StatusCode::OK,
+            serde_json::to_vec(&report).unwrap_or_default().into(),
+            Some(JSON),
+        );
+    }
+
+    let shortage = || {
+        let shortage = context
+            .backend
+            .memory_shortage()
+            .filter(|_| query != Some(WITHOUT_MEMORY))?;
+        Some(format!("writes are blocked, because {shortage}"))
+    };
+    match problem.or_else(shortage) {
+        Some(problem) => plain(
+            StatusCode::SERVICE_UNAVAILABLE,
+            format!("{problem}\n").into(),
+            Some(TEXT),
+        ),
+        None => text(StatusCode::OK, "ready\n"),
+    }
+}
+
+fn problem_with_cluster(shared: &Shared, status: &ClusterStatus) -> Option<String> {
     let lag = status.commit_index.saturating_sub(status.applied_index);
     let node = &shared.main().node;
     if let Some(isolation) = node.isolation() {
-        plain(
-            StatusCode::SERVICE_UNAVAILABLE,
-            format!("{}\n", isolation.reason).into(),
-            Some(TEXT),
-        )
+        Some(isolation.reason)
     } else if status.leader.is_none() || node.peers().is_some_and(|peers| !peers.has_contact()) {
-        text(StatusCode::SERVICE_UNAVAILABLE, "no leader is known\n")
-    } else if lag > READY_LAG_MAX || lacks_filters(shared) {
-        text(StatusCode::SERVICE_UNAVAILABLE, "catching up\n")
-    } else if query != Some(WITHOUT_MEMORY)
-        && let Some(shortage) = shared.main().backend.memory_shortage()
-    {
-        plain(
-            StatusCode::SERVICE_UNAVAILABLE,
-            format!("writes are blocked, because {shortage}\n").into(),
-            Some(TEXT),
-        )
+        Some("no leader is known".to_owned())
     } else {
-        text(StatusCode::OK, "ready\n")
+        (lag > READY_LAG_MAX || lacks_filters(shared)).then(|| "catching up".to_owned())
     }
 }
 

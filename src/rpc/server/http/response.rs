@@ -8,6 +8,7 @@ use crate::{
         limits::Limits,
         response::{Reply, ResponseMemory},
     },
+    server::gateway::wire,
 };
 use hyper::{
     Response, StatusCode,
@@ -15,15 +16,15 @@ use hyper::{
     header::{self, HeaderValue},
 };
 
-pub(super) const JSON: HeaderValue = HeaderValue::from_static("application/json");
+pub(crate) const JSON: HeaderValue = HeaderValue::from_static("application/json");
 
 pub(super) const TEXT: HeaderValue = HeaderValue::from_static("text/plain; charset=utf-8");
 
-pub(super) fn text(status: StatusCode, message: &'static str) -> Response<Parts> {
+pub(crate) fn text(status: StatusCode, message: &'static str) -> Response<Parts> {
     plain(status, Bytes::from_static(message.as_bytes()), Some(TEXT))
 }
 
-pub(super) fn plain(status: StatusCode, body: Bytes, kind: Option<HeaderValue>) -> Response<Parts> {
+pub(crate) fn plain(status: StatusCode, body: Bytes, kind: Option<HeaderValue>) -> Response<Parts> {
     let mut response = Response::new(Parts::from(body));
     *response.status_mut() = status;
     if let Some(kind) = kind {
@@ -57,7 +58,7 @@ pub(super) fn reserved(
 }
 
 /// Returns the response for a client that was evicted while it sent its request.
-pub(super) fn crowded() -> Response<Parts> {
+pub(crate) fn crowded() -> Response<Parts> {
     text(
         StatusCode::SERVICE_UNAVAILABLE,
         "There are too many connections (`server.connections_max`).\n",
@@ -67,6 +68,7 @@ pub(super) fn crowded() -> Response<Parts> {
 /// Gives a response the status of an injected fault.
 pub(super) fn with_fault(mut response: Response<Parts>, status: Option<u16>) -> Response<Parts> {
     if let Some(status) = status {
+        response.headers_mut().insert(wire::INJECTED, 1.into());
         *response.status_mut() =
             StatusCode::from_u16(status).unwrap_or(StatusCode::SERVICE_UNAVAILABLE);
     }

@@ -3,25 +3,32 @@
 //! *Invariant.* A finished call is polled immediately, because only then is its response charged to the memory budget
 //! or rejected. A response holds its call's permit until it is taken, which bounds the number of small responses.
 
-use crate::protocol::response::Reply;
 use futures::{FutureExt as _, StreamExt as _, future::BoxFuture, stream::FuturesUnordered};
 use std::{collections::VecDeque, pin::pin};
 use tokio::sync::OwnedSemaphorePermit;
 
-type Finished = (Option<Reply>, Option<OwnedSemaphorePermit>);
+type Finished<R> = (Option<R>, Option<OwnedSemaphorePermit>);
 
 /// The calls whose responses are not sent yet.
-#[derive(Default)]
-pub(super) struct Calls<'a> {
-    running: FuturesUnordered<BoxFuture<'a, Finished>>,
-    finished: VecDeque<Finished>,
+pub(super) struct Calls<'a, R> {
+    running: FuturesUnordered<BoxFuture<'a, Finished<R>>>,
+    finished: VecDeque<Finished<R>>,
 }
 
-impl<'a> Calls<'a> {
+impl<R> Default for Calls<'_, R> {
+    fn default() -> Self {
+        Self {
+            running: FuturesUnordered::new(),
+            finished: VecDeque::new(),
+        }
+    }
+}
+
+impl<'a, R> Calls<'a, R> {
     /// Adds a call.
     pub(super) fn push(
         &mut self,
-        call: impl Future<Output = Option<Reply>> + Send + 'a,
+        call: impl Future<Output = Option<R>> + Send + 'a,
         permit: Option<OwnedSemaphorePermit>,
     ) {
         self.running.push(call.map(|reply| (reply, permit)).boxed());
@@ -34,7 +41,7 @@ impl<'a> Calls<'a> {
 
     /// Waits for a call to finish, and returns its response. Returns `None` for a notification, or if there are no
     /// calls.
-    pub(super) async fn next(&mut self) -> Option<Reply> {
+    pub(super) async fn next(&mut self) -> Option<R> {
         match self.finished.pop_front() {
             Some((reply, _)) => reply,
             None => self.running.next().await?.0,

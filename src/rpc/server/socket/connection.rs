@@ -6,7 +6,8 @@
 use super::{
     calls::Calls,
     events::{Events, Unread},
-    notifier::{Notifier, send_all},
+    movable::{self, Movable, Served},
+    notifier::Notifier,
 };
 use crate::{
     context::{access::Client, caller::Caller, session::Session},
@@ -23,15 +24,16 @@ use tokio::{
     io::{self, AsyncRead},
     time::{interval, timeout},
 };
+use tokio_tungstenite::tungstenite::protocol::CloseFrame;
 
 /// How long a client may keep sending a rejected message before the connection is closed.
 const DRAIN_TIME: Duration = Duration::from_secs(5);
 
 /// The text of a message, with its memory reservation if it is large.
-pub(super) type Received = (Bytes, Option<Reservation>);
+pub(crate) type Received = (Bytes, Option<Reservation>);
 
 /// Carries whole messages in both directions.
-pub(super) trait Transport: Send + Sized {
+pub(crate) trait Transport: Send + Sized {
     /// Waits for a message. Returns `None` if the received frame needs no response. This method is cancel safe.
     fn receive(&mut self) -> impl Future<Output = Result<Option<Received>, End>> + Send;
 
@@ -54,7 +56,7 @@ pub(super) trait Transport: Send + Sized {
 
 /// The reason for the end of a connection.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(super) enum End {
+pub(crate) enum End {
     #[error("the client does not read, or has left")]
     Gone,
     #[error("the node is stopping")]
@@ -79,6 +81,17 @@ pub(super) enum End {
     CutOff,
     #[error("the token was revoked")]
     Revoked,
+    #[error("this socket should continue at another member")]
+    Move,
+    #[error("no member can continue the subscriptions without a gap: subscribe again")]
+    NotResumed,
+    #[error("the member that served this socket is lost, and no other member has its URL")]
+    MemberLost,
+    #[error("the chain was deleted or replaced: connect again")]
+    OtherChain,
+    /// A member has closed the socket behind a gateway.
+    #[error("{}", .0.reason)]
+    Relayed(CloseFrame),
 }
 
 impl From<Unread> for End {
@@ -92,14 +105,30 @@ pub(super) async fn serve(
     transport: impl Transport,
     endpoint: &Endpoint,
     caller: Caller,
+    movable: Option<&Movable>,
     slot: &IdleSlot,
     ended: impl Future<Output = End>,
 ) {
-    let Some((transport, end)) = exchange(transport, endpoint, caller, slot, ended).await else {
+    let Some((transport, end)) = exchange(transport, endpoint, caller, movable, slot, ended).await
+    else {
         return;
     };
+    let is_of_member = matches!(end, End::Stopping | End::Closed(Closed::ChainEnded));
+    close(
+        transport,
+        if is_of_member && movable.is_some() {
+            &End::Move
+        } else {
+            &end
+        },
+    )
+    .await;
+}
+
+/// Closes a connection, and sends its client the reason.
+pub(crate) async fn close(transport: impl Transport, end: &End) {
     // Limit the time, because another client may be waiting for this connection's permit.
-    let Ok(mut rest) = timeout(EVICTION_TIME, transport.close(&end)).await else {
+    let Ok(mut rest) = timeout(EVICTION_TIME, transport.close(end)).await else {
         return;
     };
     if matches!(end, End::TooLarge(_) | End::Busy) {
@@ -114,6 +143,7 @@ async fn exchange<T: Transport>(
     mut transport: T,
     endpoint: &Endpoint,
     caller: Caller,
+    movable: Option<&Movable>,
     slot: &IdleSlot,
     ended: impl Future<Output = End>,
 ) -> Option<(T, End)> {
@@ -126,6 +156,16 @@ async fn exchange<T: Transport>(
     let mut events = Events::new(queue, &session, &caller.quota.events, limits);
     let mut states = context.cluster.states();
     let (mut calls, mut notifier) = (Calls::default(), Notifier::new(endpoint, &session));
+    if movable.is_some() {
+        match Box::pin(movable::resume(&mut transport, endpoint, caller, &session)).await {
+            Ok(feed) => notifier
+                .follow(&mut transport, &mut events, feed)
+                .await
+                .ok()?,
+            Err(end) => return Some((transport, end)),
+        }
+    }
+
     let mut probes = interval(limits.ping);
     probes.reset();
     let mut ended = pin!(ended);
@@ -148,23 +188,24 @@ async fn exchange<T: Transport>(
         let step = tokio::select! {
             biased;
             end = &mut ended => Err(end),
-            () = isolation.wait_for(|is_isolated| *is_isolated).map(drop), if needs_majority(endpoint, caller, &session) => Err(End::CutOff),
+            () = isolation.wait_for(|is_isolated| *is_isolated).map(drop), if movable.is_none() && needs_majority(endpoint, caller, &session) => Err(End::CutOff),
             () = &mut revoked => Err(End::Revoked),
             () = slot.evicted() => Err(End::Crowded),
             permit = caller.quota.extra(is_first), if next.is_some() => {
                 if let Some(received) = next.take() {
-                    calls.push(respond(endpoint, received, caller), permit);
+                    calls.push(respond(endpoint, received, caller, movable), permit);
                 }
                 Ok(())
             }
             response = calls.next(), if !is_first => match response {
-                Some(reply) => calls.during(notifier.respond(&mut transport, &mut events, reply)).await,
+                Some((reply, served)) => calls.during(notifier.respond(&mut transport, &mut events, reply, served)).await,
                 None => Ok(()),
             },
             state = states.next(), if wants_cluster => {
                 let messages = session.cluster_messages(&state).into_iter();
-                calls.during(send_all(&mut transport, &mut events, messages)).await
+                calls.during(notifier.send_unordered(&mut transport, &mut events, messages)).await
             }
+            () = notifier.progress_due(), if movable.is_some() => calls.during(notifier.send_progress(&mut transport, &mut events)).await,
             event = events.next() => calls.during(notifier.notify(&mut transport, &mut events, event)).await,
             () = notifier.held_too_long() => calls.during(notifier.send_held(&mut transport, &mut events)).await,
             received = transport.receive(), if can_read => match received {
@@ -198,6 +239,15 @@ fn needs_majority(endpoint: &Endpoint, caller: &Caller, session: &Session) -> bo
 }
 
 /// Responds to a message, and holds its memory reservation until then.
-async fn respond(endpoint: &Endpoint, (text, _memory): Received, caller: &Caller) -> Option<Reply> {
-    endpoint.handle(&text, caller).await
+async fn respond(
+    endpoint: &Endpoint,
+    (text, _memory): Received,
+    caller: &Caller,
+    movable: Option<&Movable>,
+) -> Option<(Reply, Option<Served>)> {
+    let Some(movable) = movable else {
+        return Some((endpoint.handle(&text, caller).await?, None));
+    };
+    let (reply, served) = Box::pin(movable.respond(endpoint, &text, caller)).await?;
+    Some((reply, Some(served)))
 }

@@ -6,9 +6,9 @@
 //! slowest one.
 
 use crate::{
-    context::session::Session,
+    context::{journal::Feed, session::Session},
     protocol::{
-        block_size::block_bytes,
+        block_size::event_bytes,
         limits::Limits,
         response::{Reply, ResponseMemory},
     },
@@ -36,6 +36,8 @@ pub(super) struct Events {
     bytes_max: usize,
     /// The time for which a message may stay unread.
     time_max: Duration,
+    /// Whether the connection counts the events, and so needs them even without a subscription.
+    is_counting: bool,
 }
 
 #[derive(Debug)]
@@ -47,7 +49,7 @@ struct Held {
 
 /// The client does not read, or has disconnected.
 #[derive(Debug)]
-pub(super) struct Unread;
+pub(crate) struct Unread;
 
 impl Events {
     pub(super) fn new(
@@ -64,7 +66,17 @@ impl Events {
             budget: budget.clone(),
             bytes_max: limits.filter_bytes,
             time_max: limits.send,
+            is_counting: false,
         }
+    }
+
+    /// Takes the events from the journal instead of the chain's queue.
+    pub(super) fn follow(&mut self, feed: Feed) -> Result<(), Unread> {
+        self.queue = feed.coming;
+        self.is_counting = true;
+        feed.recorded
+            .into_iter()
+            .try_for_each(|event| self.hold(event))
     }
 
     /// Returns the number of events that have arrived.
@@ -105,7 +117,7 @@ impl Events {
             };
             match event {
                 Err(RecvError::Closed) => is_open = false,
-                _ if !self.session.is_subscribed() => {}
+                _ if !self.is_counting && !self.session.is_subscribed() => {}
                 Ok(event) => self.hold(event)?,
                 Err(RecvError::Lagged(_)) => return Err(Unread),
             }
@@ -113,7 +125,7 @@ impl Events {
     }
 
     fn hold(&mut self, event: ChainEvent) -> Result<(), Unread> {
-        let block_bytes = bytes(&event);
+        let block_bytes = event_bytes(&event);
         self.held_bytes += block_bytes;
         // A single block may exceed the limit.
         if self.held_bytes > self.bytes_max && self.held_bytes > block_bytes {
@@ -126,15 +138,6 @@ impl Events {
             _reservation: reservation,
         });
         Ok(())
-    }
-}
-
-/// Returns the size of the blocks in an event.
-fn bytes(event: &ChainEvent) -> usize {
-    match event {
-        ChainEvent::Block(block) => block_bytes(block),
-        ChainEvent::Removed(blocks) => blocks.iter().map(|block| block_bytes(block)).sum(),
-        _ => 0,
     }
 }
 

@@ -129,6 +129,7 @@ async fn serve(
         Socket { stream, values },
         &shared.urls.main,
         caller,
+        None,
         &slot,
         ended,
     )

@@ -1,9 +1,10 @@
 //! Persistent connections, which support subscriptions: WebSocket and IPC.
 
 mod calls;
-mod connection;
+pub(super) mod connection;
 mod events;
 #[cfg(unix)]
 pub(super) mod ipc;
+mod movable;
 mod notifier;
 pub(crate) mod websocket;

@@ -3,14 +3,19 @@
 use super::{
     connection::{End, Transport},
     events::Events,
+    movable::Served,
 };
 use crate::{
-    context::session::{Session, Subscription},
+    context::{
+        journal::Feed,
+        session::{Session, Subscription},
+    },
     endpoint::{
         Endpoint,
         layer::{Closed, SocketFault},
     },
     protocol::{conventions::EventOrder, response::Reply},
+    server::gateway::wire::{Note, Position, last_line},
 };
 use praline_replica::api::ChainEvent;
 use std::{sync::Arc, time::Duration};
@@ -21,6 +26,8 @@ use tokio::{
 
 /// The longest time that a block waits for a response, because the running call may be a long read.
 const HOLD_MAX: Duration = Duration::from_secs(1);
+/// The longest time until a gateway learns that its subscriptions have passed an event.
+const PROGRESS_DELAY: Duration = Duration::from_millis(250);
 
 type Subscriptions = Arc<Vec<Subscription>>;
 
@@ -32,7 +39,10 @@ pub(super) struct Notifier<'a> {
     /// no call runs, and if the order does not matter.
     announced: Option<Subscriptions>,
     /// The block that waits for a response, with its subscribers and the end of the wait.
-    held: Option<(ChainEvent, Subscriptions, Instant)>,
+    held: Option<(ChainEvent, Option<Position>, Subscriptions, Instant)>,
+    /// The position of the next event, if the client is a gateway.
+    position: Option<Position>,
+    progress_due: Option<Instant>,
 }
 
 impl<'a> Notifier<'a> {
@@ -43,7 +53,77 @@ impl<'a> Notifier<'a> {
             order: endpoint.node().conventions.event_order,
             announced: None,
             held: None,
+            position: None,
+            progress_due: None,
         }
+    }
+
+    /// Numbers the events of a feed for a gateway, and confirms the feed's start.
+    pub(super) async fn follow(
+        &mut self,
+        to: &mut impl Transport,
+        events: &mut Events,
+        feed: Feed,
+    ) -> Result<(), End> {
+        self.position = Some(Position {
+            after: feed.after,
+            ..Position::default()
+        });
+        events.follow(feed)?;
+        self.send_progress(to, events).await
+    }
+
+    /// Returns the position of an event, and moves past it.
+    fn count(&mut self, event: &ChainEvent) -> Option<Position> {
+        let position = self.position?;
+        if self.progress_due.is_none() && self.session.is_subscribed() {
+            self.progress_due = Some(Instant::now() + PROGRESS_DELAY);
+        }
+        self.position.replace(match event {
+            ChainEvent::Entry(entry) => Position {
+                after: entry.index,
+                ..Position::default()
+            },
+            _ => Position {
+                event: position.event + 1,
+                ..position
+            },
+        })
+    }
+
+    /// Returns the position of the first event whose messages are not sent.
+    fn first_unsent(&self) -> Option<Position> {
+        self.held
+            .as_ref()
+            .map_or(self.position, |(_, position, ..)| *position)
+    }
+
+    pub(super) async fn progress_due(&self) {
+        match self.progress_due {
+            Some(due) => sleep_until(due).await,
+            None => std::future::pending().await,
+        }
+    }
+
+    pub(super) async fn send_progress(
+        &mut self,
+        to: &mut impl Transport,
+        events: &mut Events,
+    ) -> Result<(), End> {
+        self.progress_due = None;
+        self.send_unordered(to, events, std::iter::once(Vec::new()))
+            .await
+    }
+
+    /// Sends messages that belong to no event of the chain.
+    pub(super) async fn send_unordered(
+        &self,
+        to: &mut impl Transport,
+        events: &mut Events,
+        messages: impl Iterator<Item = Vec<u8>>,
+    ) -> Result<(), End> {
+        let noted = |message| (message, self.first_unsent().map(Note::Progress));
+        send_all(to, events, messages.map(noted)).await
     }
 
     pub(super) fn set_has_calls(&mut self, has_calls: bool) {
@@ -61,7 +141,8 @@ impl<'a> Notifier<'a> {
         &mut self,
         to: &mut impl Transport,
         events: &mut Events,
-        reply: Reply,
+        mut reply: Reply,
+        served: Option<Served>,
     ) -> Result<(), End> {
         let mut notified = Ok(());
         for _ in 0..self.announced.as_ref().map_or(0, |_| events.ready()) {
@@ -79,6 +160,9 @@ impl<'a> Notifier<'a> {
         // A read may have seen the held block, and a client that has a receipt expects its events.
         if notified.is_ok() && !reply.is_of_write {
             notified = self.send_held(to, events).await;
+        }
+        if let Some((served, position)) = served.zip(self.first_unsent()) {
+            reply.write(&last_line(&served.note(position)));
         }
         events.while_sending(to.send(reply)).await?;
         notified?;
@@ -99,7 +183,10 @@ impl<'a> Notifier<'a> {
         events: &mut Events,
     ) -> Result<(), End> {
         match self.held.take() {
-            Some((event, subscriptions, _)) => self.send(to, events, &event, &subscriptions).await,
+            Some((event, position, subscriptions, _)) => {
+                self.send(to, events, &event, position, &subscriptions)
+                    .await
+            }
             None => Ok(()),
         }
     }
@@ -111,7 +198,9 @@ impl<'a> Notifier<'a> {
         events: &mut Events,
         event: Result<ChainEvent, RecvError>,
     ) -> Result<(), End> {
+        let position = event.as_ref().ok().and_then(|event| self.count(event));
         let event = match event {
+            Err(_) if self.position.is_some() => return Err(End::Move),
             Err(RecvError::Closed) => return Err(End::Stopping),
             _ if !self.session.is_subscribed() => return Ok(()),
             // A subscription must not have a gap. After a disconnect, the client can read the state
@@ -135,10 +224,11 @@ impl<'a> Notifier<'a> {
         }
         if is_block && self.announced.is_some() && self.order == EventOrder::LastBlockAfterResponse
         {
-            self.held = Some((event, subscriptions, Instant::now() + HOLD_MAX));
+            self.held = Some((event, position, subscriptions, Instant::now() + HOLD_MAX));
             return Ok(());
         }
-        self.send(to, events, &event, &subscriptions).await
+        self.send(to, events, &event, position, &subscriptions)
+            .await
     }
 
     async fn send(
@@ -146,6 +236,7 @@ impl<'a> Notifier<'a> {
         to: &mut impl Transport,
         events: &mut Events,
         event: &ChainEvent,
+        position: Option<Position>,
         subscriptions: &[Subscription],
     ) -> Result<(), End> {
         let mut ordered = Vec::from_iter(subscriptions);
@@ -154,12 +245,13 @@ impl<'a> Notifier<'a> {
         }
         for subscription in ordered {
             let messages = subscription.messages(event, self.endpoint.context());
-            send_all(
-                to,
-                events,
-                messages.inspect(|message| self.endpoint.notified(message)),
-            )
-            .await?;
+            let noted = messages.zip(0..).map(|(text, message)| {
+                self.endpoint.notified(&text);
+                let note =
+                    |event| Note::Event(subscription.id.clone(), Position { message, ..event });
+                (text, position.map(note))
+            });
+            send_all(to, events, noted).await?;
             // Matching a block with many logs takes time, even without a result.
             tokio::task::yield_now().await;
         }
@@ -167,12 +259,15 @@ impl<'a> Notifier<'a> {
     }
 }
 
-pub(super) async fn send_all(
+async fn send_all(
     to: &mut impl Transport,
     events: &mut Events,
-    messages: impl Iterator<Item = Vec<u8>>,
+    messages: impl Iterator<Item = (Vec<u8>, Option<Note>)>,
 ) -> Result<(), End> {
-    for message in messages {
+    for (mut message, note) in messages {
+        if let Some(note) = note {
+            message.extend(last_line(&note));
+        }
         let reply = events.counted(message).or(Err(End::EventsUnread))?;
         events.while_sending(to.send(reply)).await?;
     }

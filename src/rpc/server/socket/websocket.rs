@@ -3,14 +3,19 @@
 use super::{
     connection::{self, End, Received, Transport},
     events::Unread,
+    movable::Movable,
 };
 use crate::{
     context::caller::Caller,
     endpoint::Endpoint,
-    protocol::{limits::Group, response::Reply},
+    protocol::{
+        limits::{Group, Limits},
+        response::Reply,
+    },
     server::{
-        http::parts::Parts,
-        incoming::Counted,
+        gateway::wire,
+        http::{call::IDEMPOTENCY_KEY, parts::Parts},
+        incoming::{self, Counted},
         shared::{Link, Shared, stopped},
     },
 };
@@ -23,7 +28,7 @@ use hyper::{
 };
 use hyper_util::rt::TokioIo;
 use std::{io::ErrorKind, sync::Arc};
-use tokio::io::{AsyncRead, AsyncWriteExt as _};
+use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt as _};
 use tokio_tungstenite::{
     WebSocketStream,
     tungstenite::{
@@ -44,9 +49,9 @@ const BUFFER_BYTES: usize = 16 * 1024;
 /// The size of a sent frame, in bytes. The socket copies one at a time.
 const FRAME_BYTES: usize = 1024 * 1024;
 /// The size of a client's control frame without its payload (RFC 6455, 5.2).
-const CONTROL_HEAD_BYTES: usize = 6;
+pub(crate) const CONTROL_HEAD_BYTES: usize = 6;
 
-struct Socket {
+pub(crate) struct Socket {
     stream: WebSocketStream<Counted<TokioIo<Upgraded>>>,
     /// Whether the client has sent anything since the last ping.
     is_alive: bool,
@@ -91,11 +96,24 @@ pub(crate) fn upgrade(
         *response.status_mut() = StatusCode::BAD_REQUEST;
         return response;
     };
+
+    let mut movable = None;
+    if request.headers().contains_key(wire::CLUSTER)
+        && endpoint.is_replicated()
+        && let Some(key) = request.headers().get(IDEMPOTENCY_KEY)
+        && let Some(chain) = endpoint.context().backend.cluster_id()
+        && let Ok(chain) = chain.to_string().parse()
+    {
+        movable = Some(Movable::new(key.as_bytes()));
+        response.headers_mut().insert(wire::CHAIN, chain);
+    }
+
     let upgraded = hyper::upgrade::on(&mut request);
     tokio::spawn(serve(
         upgraded,
         endpoint,
         caller,
+        movable,
         Arc::clone(shared),
         Arc::clone(link),
     ));
@@ -108,7 +126,7 @@ pub(crate) fn upgrade(
 }
 
 /// Returns the settings of a socket that reads messages of at most `limit` bytes.
-fn config(limit: usize) -> WebSocketConfig {
+pub(crate) fn config(limit: usize) -> WebSocketConfig {
     WebSocketConfig::default()
         .read_buffer_size(BUFFER_BYTES)
         .write_buffer_size(0)
@@ -122,20 +140,23 @@ async fn serve(
     upgraded: OnUpgrade,
     endpoint: Arc<Endpoint>,
     caller: Caller,
+    movable: Option<Movable>,
     shared: Arc<Shared>,
     link: Arc<Link>,
 ) {
     let Ok(upgraded) = upgraded.await else {
         return;
     };
-    let config = config(endpoint.node().limits.request_bytes);
-    let io = Counted::new(TokioIo::new(upgraded), shared.incoming(&caller));
-    let socket = Socket {
-        stream: WebSocketStream::from_raw_socket(io, Role::Server, Some(config)).await,
-        is_alive: true,
-        may_be_silent: caller.quota.group == Group::Local,
-        normal_close: endpoint.node().conventions.normal_close,
-    };
+    let node = endpoint.node();
+    let mut socket = Socket::new(
+        upgraded,
+        shared.incoming(&caller),
+        &node.limits,
+        caller.quota.group,
+    )
+    .await;
+    socket.normal_close = node.conventions.normal_close;
+
     let mut stop = shared.stop.clone();
     let ended = async {
         tokio::select! {
@@ -143,7 +164,77 @@ async fn serve(
             closed = endpoint.closed() => End::Closed(closed),
         }
     };
-    connection::serve(socket, &endpoint, caller, &link.slot, ended).await;
+    connection::serve(
+        socket,
+        &endpoint,
+        caller,
+        movable.as_ref(),
+        &link.slot,
+        ended,
+    )
+    .await;
+}
+
+/// Divides a message into frames, so that a long one is never copied as a whole.
+pub(crate) fn frames(
+    pieces: impl Iterator<Item = Bytes>,
+    mut kind: Data,
+) -> impl Iterator<Item = Message> {
+    let mut pieces = pieces.filter(|piece| !piece.is_empty()).peekable();
+    std::iter::from_fn(move || {
+        let rest = pieces.peek_mut()?;
+        let part = rest.split_to(rest.len().min(FRAME_BYTES));
+        pieces.next_if(Bytes::is_empty);
+        let opcode = OpCode::Data(std::mem::replace(&mut kind, Data::Continue));
+        Some(Message::Frame(Frame::message(
+            part,
+            opcode,
+            pieces.peek().is_none(),
+        )))
+    })
+}
+
+/// Replaces a flushed codec right after a large message. Its enlarged buffer would otherwise stay
+/// allocated, and uncounted, until the connection closes.
+pub(in crate::server) async fn with_new_buffers<S: AsyncRead + AsyncWrite + Unpin>(
+    stream: WebSocketStream<Counted<S>>,
+    role: Role,
+) -> WebSocketStream<Counted<S>> {
+    let config = *stream.get_config();
+    let mut io = stream.into_inner();
+    let mut behind = std::mem::take(&mut io.behind);
+    // The codec gives later buffers the capacity of the first one.
+    behind.reserve(BUFFER_BYTES);
+    WebSocketStream::from_partially_read(io, behind, role, Some(config)).await
+}
+
+impl Socket {
+    pub(crate) async fn new(
+        upgraded: Upgraded,
+        memory: &incoming::Incoming,
+        limits: &Limits,
+        group: Group,
+    ) -> Self {
+        let io = Counted::new(TokioIo::new(upgraded), memory);
+        let config = config(limits.request_bytes);
+        Self {
+            stream: WebSocketStream::from_raw_socket(io, Role::Server, Some(config)).await,
+            is_alive: true,
+            may_be_silent: group == Group::Local,
+            normal_close: None,
+        }
+    }
+
+    /// Sends the pieces of a text as one message.
+    pub(crate) async fn send_pieces(
+        &mut self,
+        pieces: impl Iterator<Item = Bytes>,
+    ) -> Result<(), Unread> {
+        for frame in frames(pieces, Data::Text) {
+            self.stream.send(frame).await.or(Err(Unread))?;
+        }
+        Ok(())
+    }
 }
 
 impl Transport for Socket {
@@ -170,38 +261,15 @@ impl Transport for Socket {
         }
     }
 
-    /// Sends a response in frames, so that a long one is never copied as a whole.
     async fn send(&mut self, reply: Reply) -> Result<(), Unread> {
-        let mut pieces = reply.into_pieces().peekable();
-        let mut kind = Data::Text;
-        while let Some(piece) = pieces.next() {
-            let mut rest = Bytes::from_owner(piece);
-            while !rest.is_empty() {
-                let part = rest.split_to(rest.len().min(FRAME_BYTES));
-                let is_last = rest.is_empty() && pieces.peek().is_none();
-                let frame = Frame::message(part, OpCode::Data(kind), is_last);
-                self.stream
-                    .send(Message::Frame(frame))
-                    .await
-                    .or(Err(Unread))?;
-                kind = Data::Continue;
-            }
-        }
-        Ok(())
+        self.send_pieces(reply.into_pieces().map(Bytes::from_owner))
+            .await
     }
 
-    /// Replaces the codec, whose enlarged buffer would otherwise stay allocated, and uncounted, until the connection
-    /// closes.
     async fn shrunk(mut self) -> Result<Self, Unread> {
         // The old codec may still hold an unsent pong.
         self.stream.flush().await.or(Err(Unread))?;
-        let config = *self.stream.get_config();
-        let mut io = self.stream.into_inner();
-        let mut behind = std::mem::take(&mut io.behind);
-        // The codec gives later buffers the capacity of the first one.
-        behind.reserve(BUFFER_BYTES);
-        self.stream =
-            WebSocketStream::from_partially_read(io, behind, Role::Server, Some(config)).await;
+        self.stream = with_new_buffers(self.stream, Role::Server).await;
         Ok(self)
     }
 
@@ -216,7 +284,11 @@ impl Transport for Socket {
 
     async fn close(mut self, end: &End) -> impl AsyncRead + Send + Unpin {
         let code = match end {
-            End::Gone | End::Stopping | End::Closed(_) => CloseCode::Away,
+            End::Gone | End::Stopping | End::Closed(_) | End::MemberLost | End::OtherChain => {
+                CloseCode::Away
+            }
+            End::Move => wire::MOVE,
+            End::Relayed(frame) => frame.code,
             End::TooLarge(_) => CloseCode::Size,
             End::Lagged | End::Revoked => CloseCode::Policy,
             End::Crowded
@@ -224,6 +296,7 @@ impl Transport for Socket {
             | End::EventsUnread
             | End::CutOff
             | End::Skipped
+            | End::NotResumed
             | End::Pruned => CloseCode::Again,
         };
         let (code, reason) = match (end, self.normal_close) {

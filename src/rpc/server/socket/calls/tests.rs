@@ -1,4 +1,5 @@
 use super::*;
+use crate::protocol::response::Reply;
 use std::{future::pending, sync::Arc};
 use tokio::sync::Semaphore;
 

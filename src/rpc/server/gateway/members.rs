@@ -1,0 +1,275 @@
+//! Probes the members, chooses the one that gets the requests, and reports each change.
+//!
+//! Only a probe decides that a member is frozen or cut off, so a request may take any time. The
+//! choice stays until that member fails, because branches and recent failures live in its memory.
+
+use super::wire::{PROBE_QUERY, Report};
+use alloy::primitives::B256;
+use futures::future::join_all;
+use http_body_util::{BodyExt as _, Limited};
+use praline_types::majority;
+use std::{error::Error, iter::successors, sync::Arc, time::Duration};
+use tokio::{
+    sync::watch,
+    time::{Instant, sleep},
+};
+
+const PROBE_PERIOD: Duration = Duration::from_millis(200);
+/// The time after which a member that has not answered a probe counts as frozen.
+const PROBE_LIMIT: Duration = Duration::from_millis(1500);
+const REPORT_BYTES_MAX: usize = 16 << 10;
+/// The time without a ready member after which requests stop waiting for one.
+const OUTAGE_AFTER: Duration = Duration::from_secs(5);
+
+/// The way to a member.
+#[derive(Debug)]
+pub struct GatewayMember {
+    /// Its scheme, host and port.
+    pub origin: String,
+    /// A client that follows no redirect.
+    pub client: reqwest::Client,
+}
+
+/// Why a gateway does not start.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum GatewayError {
+    /// Two URLs lead to different chains.
+    #[error("{0} and {1} belong to different clusters; name the members of one cluster")]
+    DifferentClusters(String, String),
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+enum Health {
+    Ready,
+    /// The member lacks a majority, but can still serve its status, its page and its branches.
+    Responding,
+    #[default]
+    Unusable,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Observed {
+    health: Health,
+    name: Option<String>,
+    cluster: Option<B256>,
+    had_problem: bool,
+    is_reported_missing: bool,
+}
+
+#[derive(Debug)]
+struct View {
+    members: Vec<Observed>,
+    cluster: Option<B256>,
+    chosen: usize,
+    leader: Option<String>,
+    last_ready: Instant,
+    is_outage: bool,
+}
+
+#[derive(derive_more::Debug)]
+pub(super) struct Members {
+    pub(super) all: Vec<GatewayMember>,
+    view: watch::Sender<View>,
+    #[debug(skip)]
+    print: Box<dyn Fn(&str) + Send + Sync>,
+}
+
+impl Members {
+    pub(super) async fn start(
+        all: Vec<GatewayMember>,
+        print: Box<dyn Fn(&str) + Send + Sync>,
+    ) -> Result<Arc<Self>, GatewayError> {
+        let reports = join_all(all.iter().map(GatewayMember::probe)).await;
+        let mut clusters = (all.iter().zip(&reports)).filter_map(|(member, report)| {
+            Some((member.origin.clone(), report.as_ref().ok()?.cluster?))
+        });
+        if let Some((first, cluster)) = clusters.next()
+            && let Some((other, _)) = clusters.find(|(_, other)| *other != cluster)
+        {
+            return Err(GatewayError::DifferentClusters(first, other));
+        }
+
+        let view = watch::Sender::new(View {
+            members: vec![Observed::default(); all.len()],
+            cluster: None,
+            chosen: 0,
+            leader: None,
+            last_ready: Instant::now(),
+            is_outage: false,
+        });
+        let members = Arc::new(Self { all, view, print });
+        for (index, report) in reports.into_iter().enumerate() {
+            members.observe(index, report);
+            let members = Arc::clone(&members);
+            tokio::spawn(async move {
+                loop {
+                    sleep(PROBE_PERIOD).await;
+                    members.observe(index, members.all[index].probe().await);
+                }
+            });
+        }
+        Ok(members)
+    }
+
+    fn observe(&self, index: usize, report: Result<Report, String>) {
+        self.view.send_if_modified(|view| {
+            let before = (view.members[index].health, view.cluster, view.is_outage);
+            view.identify(index, report.as_ref().ok(), &self.print);
+            view.judge(index, &self.all[index].origin, report, &self.print);
+            view.choose(&self.print);
+            before != (view.members[index].health, view.cluster, view.is_outage)
+        });
+    }
+
+    /// Returns the id of the cluster, once a member has told it.
+    pub(super) fn cluster(&self) -> Option<B256> {
+        self.view.borrow().cluster
+    }
+
+    /// Returns whether no member has been ready for longer than an election takes.
+    pub(super) fn is_outage(&self) -> bool {
+        self.view.borrow().is_outage
+    }
+
+    /// Returns the members that are worth a try, the best one first.
+    pub(super) fn candidates(&self) -> Vec<usize> {
+        let view = self.view.borrow();
+        let mut usable: Vec<_> = (0..self.all.len())
+            .filter(|index| view.members[*index].health != Health::Unusable)
+            .collect();
+        usable.sort_by_key(|index| (view.members[*index].health, *index != view.chosen));
+        usable
+    }
+
+    /// Resolves when it no longer makes sense to wait for a member.
+    pub(super) fn lost(
+        &self,
+        index: usize,
+        needs_majority: bool,
+    ) -> impl Future<Output = ()> + use<> {
+        let mut views = self.view.subscribe();
+        let is_lost = move |view: &View| match view.members[index].health {
+            Health::Ready => false,
+            Health::Responding => needs_majority && view.first_ready().is_some(),
+            Health::Unusable => view.is_outage || view.first_ready().is_some(),
+        };
+        async move { drop(views.wait_for(is_lost).await) }
+    }
+}
+
+impl View {
+    fn first_ready(&self) -> Option<usize> {
+        self.members
+            .iter()
+            .position(|member| member.health == Health::Ready)
+    }
+
+    /// Follows a majority of the members to a new cluster, as after a restart without any data.
+    fn identify(&mut self, index: usize, report: Option<&Report>, print: &impl Fn(&str)) {
+        let cluster = report.and_then(|report| report.cluster);
+        self.members[index].cluster = cluster;
+        self.cluster = self.cluster.or(cluster);
+
+        let agreeing = self
+            .members
+            .iter()
+            .filter(|member| member.cluster == cluster);
+        if cluster.is_some()
+            && cluster != self.cluster
+            && agreeing.count() >= majority(self.members.len())
+        {
+            self.cluster = cluster;
+            print("The members have started a new cluster, which the gateway now serves");
+        }
+    }
+
+    fn judge(
+        &mut self,
+        index: usize,
+        origin: &str,
+        report: Result<Report, String>,
+        print: &impl Fn(&str),
+    ) {
+        let member = &mut self.members[index];
+        let report = report.and_then(|report| match report.cluster {
+            None => Err("it is waiting for the other members".to_owned()),
+            other if other != self.cluster => Err("it belongs to another cluster".to_owned()),
+            _ => Ok(report),
+        });
+        let (health, problem, leader) = match report {
+            Err(problem) => (Health::Unusable, Some(problem), None),
+            Ok(report) => {
+                member.name = Some(report.name);
+                let health = report
+                    .problem
+                    .as_ref()
+                    .map_or(Health::Ready, |_| Health::Responding);
+                (health, report.problem, report.leader)
+            }
+        };
+
+        // Every member lacks a leader for a moment during an election, which is no reason to move.
+        let had_problem = std::mem::replace(&mut member.had_problem, problem.is_some());
+        if health == Health::Responding && member.health == Health::Ready && !had_problem {
+            return;
+        }
+        member.health = health;
+
+        let name = member.name.as_deref().unwrap_or(origin);
+        match (
+            std::mem::replace(&mut member.is_reported_missing, problem.is_some()),
+            problem,
+        ) {
+            (false, Some(problem)) => print(&format!("{name} is unavailable: {problem}")),
+            (true, None) => print(&format!("{name} is ready")),
+            _ => {}
+        }
+        if let Some(leader) =
+            leader.filter(|leader| index == self.chosen && self.leader.as_ref() != Some(leader))
+        {
+            print(&format!("{leader} leads"));
+            self.leader = Some(leader);
+        }
+    }
+
+    fn choose(&mut self, print: &impl Fn(&str)) {
+        if let Some(ready) = self.first_ready() {
+            self.last_ready = Instant::now();
+            if self.members[self.chosen].health != Health::Ready {
+                self.chosen = ready;
+                let name = self.members[ready].name.as_deref().unwrap_or_default();
+                print(&format!("Requests now go to {name}"));
+            }
+        }
+        self.is_outage = self.last_ready.elapsed() > OUTAGE_AFTER;
+    }
+}
+
+impl GatewayMember {
+    /// Returns the member's report, or a description of its failure for the terminal.
+    async fn probe(&self) -> Result<Report, String> {
+        let request = self
+            .client
+            .get(format!("{}/readyz?{PROBE_QUERY}", self.origin));
+        let response = request
+            .timeout(PROBE_LIMIT)
+            .send()
+            .await
+            .map_err(|error| root_cause(&error))?;
+        let status = response.status();
+        let body = Limited::new(reqwest::Body::from(response), REPORT_BYTES_MAX)
+            .collect()
+            .await;
+        let body = body.map_err(|error| root_cause(&*error))?.to_bytes();
+        serde_json::from_slice(&body).map_err(|_| match status.as_u16() {
+            403 => "it refuses this host name; add the name to its `--allowed-hosts`".to_owned(),
+            _ => format!("it answers with status {status}, but not as Praline 0.9 or later does"),
+        })
+    }
+}
+
+fn root_cause(error: &(dyn Error + 'static)) -> String {
+    let causes = successors(Some(error), |&error| error.source());
+    causes.last().unwrap_or(error).to_string()
+}
