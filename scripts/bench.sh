@@ -12,6 +12,7 @@
 #                                                         the CPU of cheats, traces, loads, snapshots and reads, beside anvil
 #   scripts/bench.sh --instructions [--quick] [WORKLOAD…] their instructions, polls and allocations by valgrind, beside the last release
 #                                                         or the program in PRALINE_BASELINE; fails at 10 % more
+#   scripts/bench.sh --gateway                            the pauses, the latency and the subscribers of a gateway, beside HAProxy
 #   scripts/bench.sh --growth [--quick] [SCENE…]          the cost of requests at ten times the size; fails above its floors
 #   scripts/bench.sh --month [--days N] [--blocks N] [--no-anvil] [--short]
 #                                                         a team's chain for 30 days of 86,400 blocks; fails above its floors
@@ -44,6 +45,13 @@ if [[ "${1:-}" == --instructions ]]; then
     [[ -n $baseline ]] || exit 1
     program --config "profile.release.package.praline.strip='none'"
     exec node benches/everyday/instructions.mjs "$baseline" "$@"
+fi
+if [[ "${1:-}" == --gateway ]]; then
+    source scripts/tools.sh
+    unpack_tool haproxy || { echo "--gateway needs HAProxy" >&2 && exit 2; }
+    scripts/npm_install.sh tests/clients >&2
+    program
+    exec node tests/clients/gateway/bench.mjs
 fi
 if [[ "${1:-}" == --growth ]]; then
     shift

@@ -62,6 +62,8 @@ step rust                    second  alone           1350 "$clients proxy +rust"
 step upgrade                 second  alone             20 'build old +rust'                 test_upgrade
 step page                    long    alone            290 "$projects browser proxy ~chromium retry" node tests/clients/page/run.mjs
 step tabs                    second  alone            170 "$clients tab browser ~chromium retry" test_tabs
+step gateway                 second  alone            150 "$projects pip proxy ~go"         test_gateway
+step gateway-faults          weekly  alone            300 "$projects pip ~go"               test_gateway_for_long
 step machines                turns   alone             45 "$clients pip proxy"              node tests/clients/machines/run.mjs
 step web3-own                turns   alone             50 "$clients pytest retry"           test_clients three web3_integration
 step arm64                   weekly  alone           2000 "$projects pip +rust"             scripts/test_system.sh arm64
@@ -94,6 +96,7 @@ step month                   turns   shared            25 'build'               
 step clients-on-one          weekly  shared           200 "$clients pip retry"              test_clients one
 step clients-on-two-of-three weekly  shared           200 "$clients pip"                    test_clients two-of-three
 step clients-on-three-in-one weekly  shared            60 "$clients pip"                    test_clients three-in-one ethers
+step clients-on-gateway      weekly  shared           200 "$clients pip"                    test_clients gateway
 step clients-on-anvil        named   shared           200 "$clients pip"                    test_clients anvil
 step geth-blocks             weekly  shared:go        900 "$clients ~go"                    tests/go/run.sh ./blocks -long
 step geth-answers            weekly  shared:go        300 "$clients ~go"                    tests/go/run.sh ./answers
@@ -241,6 +244,14 @@ test_drop_in() {
 }
 
 test_stand_ins() { scripts/npm_install.sh tests/npm/ganache && test_files ../npm/ganache/{api,install,members,runners}.test.mjs; }
+
+test_gateway() {
+    local -x PRALINE_GO_APP="$target/go-app"
+    scripts/npm_install.sh tests/npm/ganache && CGO_ENABLED=0 go build -C tests/go -o "$PRALINE_GO_APP" ./cmd/app &&
+        test_files ../clients/gateway/{apps,sockets,requests,recipes}.test.mjs
+}
+
+test_gateway_for_long() { PRALINE_FAULTS=60 test_gateway; }
 
 test_anvils() { scripts/npm_install.sh tests/projects/anvils && test_files anvils/test.mjs; }
 

@@ -2,7 +2,7 @@
 // `web3_integration` (web3.py's own tests) runs only if it is named, for it takes chains of its own:
 //
 //   node run.mjs
-// [anvil|one|three|two-of-three|three-in-one|fork|archive-geth|pruned-geth|branch|URL,URL,…]
+// [anvil|one|three|two-of-three|three-in-one|gateway|fork|archive-geth|pruned-geth|branch|URL,URL,…]
 // [SUITE…]
 //
 // A target by name is started here, on free ports and in a temporary folder, and stopped at the end; `two-of-three` has

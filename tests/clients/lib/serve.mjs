@@ -134,11 +134,24 @@ export function startGeth(args) {
   return start(process.env.PRALINE_GETH, args, { stdio: 'pipe' });
 }
 
+/** Starts `praline gateway` on a free port, and returns it with its URL. */
+export async function startGateway(args, options) {
+  const gateway = start(praline, ['gateway', '--port', '0', ...args], options);
+  await gateway.until(/Listening on .*\n/g);
+  return { gateway, url: `http://${/Listening on (.*)/.exec(gateway.output)[1]}` };
+}
+
 /**
  * Starts a target; answers its addresses and how to stop it. `chainId`: other than 31337. `blockTimeSeconds`: blocks by
  * the clock and not for each transaction.
  */
-export async function serve(target, { chainId, blockTimeSeconds } = {}) {
+export async function serve(target, { chainId, blockTimeSeconds, nodeFlags = patience } = {}) {
+  if (target === 'gateway') {
+    const cluster = await serve('three', { chainId, blockTimeSeconds, nodeFlags });
+    const { gateway, url } = await startGateway(cluster.urls);
+    const stop = () => Promise.all([gateway.stop(), cluster.stop()]);
+    return { ...cluster, members: cluster.urls, urls: [url], gateway, stop };
+  }
   if (target === 'branch') {
     const parent = await serve('three-in-one', { chainId, blockTimeSeconds });
     return { ...parent, urls: [(await rpc(parent.urls[1], 'branch_create')).url] };
@@ -153,7 +166,7 @@ export async function serve(target, { chainId, blockTimeSeconds } = {}) {
   };
   /** Starts a node of three for the first time, or after its end. */
   const restart = (index) => {
-    programs[index] = start(praline, ['node', '--config', 'cluster.toml', '--node', `node${index + 1}`, ...patience], { cwd: folder });
+    programs[index] = start(praline, ['node', '--config', 'cluster.toml', '--node', `node${index + 1}`, ...nodeFlags], { cwd: folder });
   };
   try {
     let count = 1;
@@ -216,10 +229,10 @@ export async function serve(target, { chainId, blockTimeSeconds } = {}) {
       for (let index = 0; index < count; index += 1) restart(index);
       await Promise.all(programs.map((program) => program.until(listening)));
     } else {
-      throw new Error(`unknown target ${target}: anvil, one, three, three-in-one, fork, archive-geth, pruned-geth, {before,after,across}-amsterdam or branch`);
+      throw new Error(`unknown target ${target}: anvil, one, three, three-in-one, gateway, fork, archive-geth, pruned-geth, {before,after,across}-amsterdam or branch`);
     }
     const addresses = Array.from({ length: count }, (_, step) => `http://127.0.0.1:${port + step}`);
-    return { urls: addresses, programs, stop, restart };
+    return { urls: addresses, programs, folder, stop, restart };
   } catch (error) {
     await stop();
     throw error;

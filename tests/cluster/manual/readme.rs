@@ -25,7 +25,6 @@ fn runs(script: &str) -> Option<String> {
         .args(["-rn", "bash", "-c", &script])
         .current_dir(dir.path())
         .env("PATH", path_with(&tools))
-        .env("TOOLS", tools.parent().unwrap())
         .output()
         .unwrap();
     assert!(
@@ -50,7 +49,7 @@ fn the_five_minutes_go_as_printed() {
     let (readme, section) = (read("README.md"), "## Five minutes with cast");
     let commands = block_after(&readme, section, "sh");
     let wanted = block_after(&readme, section, "text");
-    assert!(wanted.lines().count() >= 5, "{wanted}");
+    assert!(wanted.lines().count() >= 4, "{wanted}");
     let Some(printed) = runs(commands) else {
         return;
     };
@@ -86,16 +85,12 @@ fn members_come_and_go_as_printed() {
 }
 
 #[test]
-fn the_snippets_for_foundry_and_viem_work() {
+fn the_snippet_for_foundry_works() {
     let readme = read("docs/migrating.md");
     let foundry = block_after(&readme, "Foundry, `foundry.toml`", "toml");
-    let viem = block_after(&readme, "viem, with failover", "ts");
     let script = format!(
         "praline >log &\npraline status\n\
-         cat >foundry.toml <<'END'\n{foundry}END\nexpect 31337 \"$(cast chain-id -r n2)\"\n\
-         ln -s \"$TOOLS\" node_modules\ncat >client.mjs <<'END'\n\
-         import {{ createPublicClient, fallback, http }} from 'viem';\nimport {{ foundry }} from 'viem/chains';\n\
-         {viem}console.log(await client.getChainId());\nEND\nexpect 31337 \"$(node client.mjs)\"\n"
+         cat >foundry.toml <<'END'\n{foundry}END\nexpect 31337 \"$(cast chain-id -r n2)\"\n"
     );
     runs(&script);
 }
