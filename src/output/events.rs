@@ -158,6 +158,10 @@ impl Printer {
         explanation: Option<&str>,
     ) {
         let message = cut(message);
+        // The repetitions of a failure share its link, even if the time in its text changes.
+        let link = explanation
+            .and_then(|text| text.rsplit_once("\n    Debug: "))
+            .map(|(_, link)| link.to_owned());
         match self.format() {
             Format::Text if self.style().is_watched() => {
                 let asked = || {
@@ -173,7 +177,7 @@ impl Printer {
                     None => (asked(), quoted(&message).into_owned()),
                 };
                 let (mark, style) = (origin.mark(), self.style());
-                // Each repetition has a link of its own.
+                // A call and its estimate have the same text, but different links.
                 let unlinked = failure.split("#/failure/").next().unwrap_or_default();
                 let key = format!("{mark}{call}{unlinked}");
                 let request = style.mark(Mark::Faint, format!("in {method}"));
@@ -181,17 +185,26 @@ impl Printer {
                     "\n{}    {request} {call}\n",
                     failure_lines(&mark, &failure, style)
                 );
-                self.failure(text, key);
+                self.failure(
+                    text,
+                    link.into_iter().chain([key]).collect(),
+                    format!(
+                        "✗ the same failure in {}",
+                        call.split('(').next().unwrap_or_default()
+                    ),
+                );
             }
             Format::Text => {
                 let (mark, asked, message) = (origin.mark(), shortened(params), quoted(&message));
                 let mut text = format!(
                     "{mark}RPC request failed:\n    Request: {method} {asked}\n    Error: {message}\n"
                 );
+                // Tools count the three lines above, so only the explanation is left out.
+                let repeated = format!("{text}    The same failure as before\n");
                 if let Some(explanation) = explanation {
                     let _ = writeln!(text, "    {explanation}");
                 }
-                self.text(text);
+                self.failure(text, Vec::from_iter(link), repeated);
             }
             Format::Json => self.json(&origin.event(json!({
                 "event": "requestFailed", "node": origin.node, "method": method, "error": message,
@@ -384,6 +397,9 @@ fn block_text(
                 |text| format!("Error: {text}"),
             );
             let _ = writeln!(out, "    {line}");
+        }
+        if let Some(items) = report.failure.as_ref().filter(|_| receipt.receipt.status()) {
+            out += &failure_lines(&mark, items, style);
         }
     }
     let (number, hash) = (block.header.number, block.hash);

@@ -4,7 +4,11 @@
 //! again from its beginning. The cursor never moves up, so the output of other programs is not erased.
 
 use super::style::{Mark, Style};
-use std::fmt::Write as _;
+use std::{
+    collections::VecDeque,
+    fmt::Write as _,
+    time::{Duration, Instant},
+};
 
 /// Returns to the beginning of the line, and clears it.
 const LINE_ANEW: &str = "\r\u{1b}[2K";
@@ -12,6 +16,27 @@ const LINE_ANEW: &str = "\r\u{1b}[2K";
 const WIDTH_MAX: usize = 79;
 /// The limit on the different lines that are compared.
 const NAMES_MAX: usize = 64;
+
+/// The pause after which a failure is explained again. Pages poll more often than this.
+const POLL_PERIOD_MAX: Duration = Duration::from_secs(15);
+
+/// The keys of the failures that may still be polled, the oldest first.
+#[derive(Debug, Default)]
+pub(super) struct RecentFailures(VecDeque<(String, Instant)>);
+
+impl RecentFailures {
+    /// Records a failure, and returns whether it repeats a recent one.
+    pub(super) fn repeats(&mut self, keys: &[String], now: Instant) -> bool {
+        let is_repeated = self
+            .0
+            .iter()
+            .any(|(key, time)| keys.contains(key) && now - *time < POLL_PERIOD_MAX);
+        self.0.retain(|(key, _)| !keys.contains(key));
+        self.0.extend(keys.iter().map(|key| (key.clone(), now)));
+        self.0.drain(..self.0.len().saturating_sub(2 * NAMES_MAX));
+        is_repeated
+    }
+}
 
 /// The requests since the last other output.
 #[derive(Debug, Default)]

@@ -7,7 +7,7 @@
 use super::{
     burst::{Burst, GATHER_TIME},
     clean::printable,
-    folding::Folding,
+    folding::{Folding, RecentFailures},
     log_file::LogFile,
     style::{Mark, Style},
     time::rfc_3339,
@@ -63,8 +63,8 @@ enum Job {
     Line(Target, Text),
     /// The line of a request on a terminal, where repetitions are folded.
     Request(Text),
-    /// A failure on a terminal, and the part of its text by which a repetition is known.
-    Failure(Text, String),
+    /// A failure, the keys by which a repetition is known, and the text for a repetition.
+    Failure(Text, Vec<String>, String),
     /// A line for the program that reads standard output, which the file does not get.
     Mark(Text),
     Flush(Sender<()>),
@@ -208,9 +208,9 @@ impl Printer {
         }
     }
 
-    /// Prints a failure, unless only requests have followed the last one with this `key`.
-    pub(super) fn failure(&self, text: String, key: String) {
-        self.send(text, |text| Job::Failure(text, key));
+    /// Prints a failure, or the text `repeated` if a recent failure had one of its keys.
+    pub(super) fn failure(&self, text: String, keys: Vec<String>, repeated: String) {
+        self.send(text, |text| Job::Failure(text, keys, printable(repeated)));
         self.hurry();
     }
 
@@ -318,32 +318,30 @@ fn write_all(
     mut file: Option<Box<dyn Write + Send>>,
 ) {
     let mut batch = Vec::with_capacity(BATCH_BYTES_MAX);
-    let (mut folding, mut last_failure) = (Folding::new(style), None);
+    let mut folding = Folding::new(style);
+    let mut failures = RecentFailures::default();
     let (mut burst, mut idle_since) = (Burst::default(), Instant::now());
     while let Ok(first) = jobs.recv() {
         let should_gather = burst.count_write(idle_since.elapsed());
         let mut next = Some(first);
         while let Some(job) = next.take() {
-            if let (Some(file), Job::Line(_, line) | Job::Request(line) | Job::Failure(line, _)) =
+            if let (Some(file), Job::Line(_, line) | Job::Request(line) | Job::Failure(line, ..)) =
                 (&mut file, &job)
             {
                 put(file, &mut with_times(&line.text));
             }
             let is_repeated =
-                matches!(&job, Job::Failure(_, key) if last_failure.as_ref() == Some(key));
+                matches!(&job, Job::Failure(_, keys, _) if failures.repeats(keys, Instant::now()));
             if !is_repeated && !matches!(job, Job::Request(_)) {
                 folding.end(&mut batch);
-                last_failure = None;
-            }
-            if let Job::Failure(_, key) = &job {
-                last_failure = Some(key.clone());
             }
             match job {
                 Job::Request(line) => folding.request(&line.text, &mut batch),
-                Job::Failure(..) if is_repeated => {
-                    folding.request("✗ the same failure", &mut batch);
+                Job::Failure(_, _, text) if is_repeated && style.is_watched() => {
+                    folding.request(&text, &mut batch)
                 }
-                Job::Line(Target::Stdout, line) | Job::Failure(line, _) | Job::Mark(line) => {
+                Job::Failure(_, _, text) if is_repeated => batch.extend(text.bytes().chain(*b"\n")),
+                Job::Line(Target::Stdout, line) | Job::Failure(line, ..) | Job::Mark(line) => {
                     batch.extend_from_slice(line.text.as_bytes());
                     batch.push(b'\n');
                 }

@@ -57,6 +57,8 @@ pub enum Cause {
     CodeTooLarge,
     /// Another halt, with geth's message.
     Halt(String),
+    /// A batch, such as one of Multicall3, has succeeded although some of its calls have failed.
+    FailedItems,
 }
 
 /// Each panic code with Praline's description and Hardhat's, which test suites compare.
@@ -116,6 +118,7 @@ impl Cause {
             Self::OutOfGas => "outOfGas",
             Self::CodeTooLarge => "codeTooLarge",
             Self::Halt(_) => "halt",
+            Self::FailedItems => "failedItems",
         }
     }
 
@@ -158,6 +161,7 @@ impl Cause {
                 exception("invalid opcode")
             }
             Self::Halt(message) => exception(message),
+            Self::FailedItems => self.to_string(),
         }
     }
 }
@@ -203,6 +207,7 @@ impl fmt::Display for Cause {
             Self::OutOfGas => write!(f, "ran out of gas"),
             Self::CodeTooLarge => write!(f, "failed: the contract's code is too large"),
             Self::Halt(message) => write!(f, "halted: {message}"),
+            Self::FailedItems => write!(f, "succeeded, but not all of its calls did"),
         }
     }
 }

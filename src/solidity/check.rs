@@ -4,7 +4,8 @@
 //! branches   operations → the jumps that decided     condition  source text → its comparisons
 //! terms      operations → trees of values            operands   a condition → what it compares
 //! fields     an offset in ABI data → its name        names      a term → its source
-//! table      operands → the listed values
+//! table      operands → the listed values           culprit    the inner failure that decided
+//! readable   a number → its unit or age             hashes     a hash → what was hashed
 //! ```
 //!
 //! *Invariant.* A name follows from the flow of data, which no optimizer can falsify. Source text
@@ -12,27 +13,33 @@
 
 mod branches;
 mod condition;
+mod culprit;
 mod fields;
+mod hashes;
 mod names;
 mod operands;
+mod readable;
 mod table;
 mod terms;
 
 pub(crate) use branches::{Site, has_own_error};
+pub(crate) use culprit::{is_inside, shortage};
 
 use crate::{Narrative, artifacts::Compiled};
 use alloy::primitives::{Address, B256, Bytes, U256};
-use praline_chain::view::StoredBits;
+use praline_chain::{evm::trace::failed_run::Frame, view::StoredBits};
 use std::fmt;
 
 /// The columns up to which names are padded, so that a long one does not push all values aside.
 const NAME_COLUMNS_MAX: usize = 48;
 
 /// A failed check with its values.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Check {
     /// The statement on one line, if the sources establish it.
     pub statement: Option<String>,
+    /// The index of the frame that has the statement.
+    pub frame: usize,
     /// The compared values. A computed one is followed by its inputs.
     pub values: Vec<CheckedValue>,
     /// Whether a limit has left out values.
@@ -63,6 +70,8 @@ pub struct CheckedValue {
     pub name: String,
     /// The value for a reader.
     pub text: String,
+    /// The same number in its unit, or as a distance in time.
+    pub readable: Option<String>,
     /// The value as the stack holds it.
     pub word: U256,
     pub origin: Origin,
@@ -70,6 +79,21 @@ pub struct CheckedValue {
     pub note: String,
     /// Whether it has gone into the computed value above it.
     pub is_input: bool,
+}
+
+impl CheckedValue {
+    /// Creates a value that is no operand of an instruction.
+    fn fact(name: &str, word: U256, text: String, note: &str) -> Self {
+        Self {
+            name: crate::printable(name),
+            text,
+            readable: None,
+            word,
+            origin: Origin::Computed,
+            note: crate::printable(note),
+            is_input: false,
+        }
+    }
 }
 
 /// Where a value came from.
@@ -84,8 +108,6 @@ pub enum Origin {
     Account,
     /// The result or the success of another call.
     Call,
-    /// The success of a call that has reverted, with the cause in words.
-    FailedCall(String),
     Storage {
         address: Address,
         slot: U256,
@@ -148,21 +170,31 @@ impl fmt::Debug for Surroundings<'_, '_> {
     }
 }
 
-/// Explains the frame in which a failure began. `storage` has the contracts that share the frame's
-/// storage, the innermost first, with what their frames have hashed.
-pub(crate) fn explain(
-    site: &Site<'_>,
-    storage: (Vec<&Compiled>, crate::storage::Preimages),
+/// The frames down to the one in which a failure began, with their contracts.
+pub(crate) type Callers<'a> = [(&'a Frame, Option<&'a Compiled>)];
+
+/// Explains the frame in which a failure began, and finds the inner failure that has caused it.
+pub(crate) fn explain<'a>(
+    site: &Site<'a>,
+    callers: &Callers<'_>,
+    caught: &'a [Frame],
     surroundings: Surroundings<'_, '_>,
-) -> Option<Check> {
-    let decision = site.decision()?;
+) -> (Option<Check>, Option<&'a Frame>) {
+    let decision = site.decision();
     let mut terms = terms::Terms::new(site);
-    let names = names::Names::new(site, storage, surroundings.names);
-    let mut table = table::Table::new(site, names, surroundings);
-    for operands in operands::of(site, &decision, &mut terms) {
-        table.add_operands(&operands, decision.statement.as_deref().unwrap_or_default());
-    }
-    table.into_check(decision.statement)
+    let check = decision.as_ref().and_then(|decision| {
+        let names = names::Names::new(site, callers, surroundings.names);
+        let mut table = table::Table::new(site, names, surroundings);
+        for operands in operands::of(site, decision, &mut terms) {
+            table.add_operands(&operands, decision.statement.as_deref().unwrap_or_default());
+        }
+        table.into_check(decision)
+    });
+    let culprit = culprit::find(site, decision.as_ref(), caught);
+
+    // Without a statement, the values would only be the plumbing around the inner call.
+    let check = check.filter(|check| culprit.is_none() || check.statement.is_some());
+    (culprit::missing_function(site).or(check), culprit)
 }
 
 impl fmt::Display for Check {
@@ -187,7 +219,12 @@ impl fmt::Display for Check {
         for value in &self.values {
             let (name, CheckedValue { text, note, .. }) = (indented(value), value);
             let comma = if note.is_empty() { "" } else { ", " };
-            write!(f, "\n      {name:width$}  {text}{comma}{note}")?;
+            let readable = value
+                .readable
+                .as_ref()
+                .map(|text| format!(" ({text})"))
+                .unwrap_or_default();
+            write!(f, "\n      {name:width$}  {text}{readable}{comma}{note}")?;
         }
         f.write_str(if self.is_truncated { "\n      …" } else { "" })
     }

@@ -1,21 +1,10 @@
-//! Maps instructions to spans of Solidity, and an execution path to a call stack.
-//!
-//! The optimizer merges equal blocks of code, and the source map keeps the span of only one of them. So a span is used
-//! only if the control flow that reaches it is plausible:
-//!
-//! - A jump target belongs to the statement that pushed its address, or begins the function that this names. Other targets are
-//!   merged blocks, whose spans are skipped.
-//! - A function is entered only from a function that mentions its name. This also finds modifiers and inlined
-//!   functions, which are entered without a jump.
-//!
-//! Recursive calls and calls through a variable give fewer frames.
+//! Maps instructions to spans of Solidity.
 
 use crate::{
     Compiled,
     outline::{Function, Source},
-    syntax::{CONSTRUCTOR, FALLBACK, RECEIVE},
+    syntax::CONSTRUCTOR,
 };
-use alloy::primitives::map::HashMap;
 use std::{
     collections::BTreeMap,
     ops::{Range, RangeInclusive},
@@ -41,15 +30,17 @@ pub(crate) struct CodeMap<'a> {
 }
 
 #[derive(Debug)]
-struct Instruction<'a> {
-    pc: u32,
-    opcode: u8,
+pub(crate) struct Instruction<'a> {
+    pub(crate) pc: u32,
+    pub(crate) opcode: u8,
     /// The number that it pushes, if that may be a jump's target.
-    pushed: Option<u32>,
+    pub(crate) pushed: Option<u32>,
     /// Whether it jumps out of a function.
-    is_return: bool,
+    pub(crate) is_return: bool,
+    /// Whether it jumps into a function, also one of the compiler.
+    pub(crate) is_call: bool,
     /// `None` outside of functions, as for code that the compiler added.
-    span: Option<Span<'a>>,
+    pub(crate) span: Option<Span<'a>>,
 }
 
 /// A byte range in the source of a function.
@@ -102,14 +93,14 @@ impl<'a> Span<'a> {
     }
 
     /// Returns whether a span that runs after this one belongs to another statement.
-    fn is_left_for(&self, next: &Self) -> bool {
+    pub(crate) fn is_left_for(&self, next: &Self) -> bool {
         let between = self.bytes.end.min(next.bytes.end)..self.bytes.start.max(next.bytes.start);
         !next.is_in(self.function)
             || (self.text().ends_with('}') && self.bytes != next.bytes)
             || (self.source.text.get(between)).is_some_and(|text| text.contains([';', '}']))
     }
 
-    fn overlaps(&self, other: &Self) -> bool {
+    pub(crate) fn overlaps(&self, other: &Self) -> bool {
         ptr::eq(self.source, other.source)
             && self.bytes.start < other.bytes.end
             && other.bytes.start < self.bytes.end
@@ -157,16 +148,18 @@ pub(crate) fn entries(map: &str) -> impl Iterator<Item = Entry> {
     map.as_bytes()
         .split(|byte| *byte == b';')
         .map(move |entry| {
-            let mut texts = entry.split(|byte| *byte == b':');
-            for (field, text) in fields.iter_mut().zip(texts.by_ref()) {
-                if !text.is_empty() {
-                    *field = number(text);
+            if !entry.is_empty() {
+                let mut texts = entry.split(|byte| *byte == b':');
+                for (field, text) in fields.iter_mut().zip(texts.by_ref()) {
+                    if !text.is_empty() {
+                        *field = number(text);
+                    }
                 }
+                jump = texts
+                    .next()
+                    .and_then(|text| text.first().copied())
+                    .unwrap_or(jump);
             }
-            jump = texts
-                .next()
-                .and_then(|text| text.first().copied())
-                .unwrap_or(jump);
             let [start, length, number] = fields;
             let span = || {
                 Some((
@@ -204,7 +197,9 @@ pub(crate) fn mapped(code: &[u8], map: &str) -> impl Iterator<Item = Mapped> {
 
 impl<'a> CodeMap<'a> {
     pub(crate) fn new(code: &[u8], map: &str, sources: &'a BTreeMap<u32, Arc<Source>>) -> Self {
-        let (mut instructions, mut is_from_ir) = (Vec::new(), false);
+        let (mut instructions, mut is_from_ir) = (Vec::with_capacity(code.len() * 2 / 3), false);
+        // Most instructions have the span of the one before them.
+        let mut last = (None, None, false);
         for Mapped {
             pc,
             opcode,
@@ -213,22 +208,30 @@ impl<'a> CodeMap<'a> {
             jump,
         } in mapped(code, map)
         {
-            let span = span.and_then(|(number, bytes)| {
-                let source = sources.get(&number)?;
-                is_from_ir |= (jump == b'i' || matches!(opcode, SLT | SHL))
-                    && source.contracts.iter().any(|(_, at)| *at == bytes.start);
-                let function = source.function_at(&bytes)?;
-                Some(Span {
-                    source,
-                    function,
-                    bytes,
-                })
-            });
+            if span != last.0 {
+                let place = span
+                    .clone()
+                    .and_then(|(number, bytes)| Some((sources.get(&number)?, bytes)));
+                let is_contract = place.as_ref().is_some_and(|(source, bytes)| {
+                    source.contracts.iter().any(|(_, at)| *at == bytes.start)
+                });
+                let found = place.and_then(|(source, bytes)| {
+                    Some(Span {
+                        source,
+                        function: source.function_at(&bytes)?,
+                        bytes,
+                    })
+                });
+                last = (span, found, is_contract);
+            }
+            is_from_ir |= last.2 && (jump == b'i' || matches!(opcode, SLT | SHL));
+            let span = last.1.clone();
             instructions.push(Instruction {
                 pc,
                 opcode,
                 pushed,
                 is_return: jump == b'o',
+                is_call: jump == b'i',
                 span,
             });
         }
@@ -247,7 +250,7 @@ impl<'a> CodeMap<'a> {
         self
     }
 
-    fn instructions(&self, pcs: &RangeInclusive<u32>) -> &[Instruction<'a>] {
+    pub(crate) fn instructions(&self, pcs: &RangeInclusive<u32>) -> &[Instruction<'a>] {
         let first = self
             .instructions
             .partition_point(|instruction| instruction.pc < *pcs.start());
@@ -259,7 +262,14 @@ impl<'a> CodeMap<'a> {
 
     /// Returns the span of an instruction.
     pub(crate) fn span(&self, pc: u32) -> Option<&Span<'a>> {
-        self.instructions(&(pc..=pc)).first()?.span.as_ref()
+        self.instruction(pc)?.span.as_ref()
+    }
+
+    pub(crate) fn instruction(&self, pc: u32) -> Option<&Instruction<'a>> {
+        let index = self
+            .instructions
+            .binary_search_by_key(&pc, |instruction| instruction.pc);
+        self.instructions.get(index.ok()?)
     }
 
     /// Returns the opcodes in a range of program counters.
@@ -270,71 +280,6 @@ impl<'a> CodeMap<'a> {
         self.instructions(pcs)
             .iter()
             .map(|instruction| instruction.opcode)
-    }
-
-    /// Returns the spans of the active functions at the end of a path, the outermost first. `entry` is the name of
-    /// the called function, and `called` that function, if they are known. The flag tells that the path has left the
-    /// last statement in merged code, so that any later one may be running.
-    pub(crate) fn stack(
-        &self,
-        path: impl Iterator<Item = RangeInclusive<u32>>,
-        entry: Option<&str>,
-        called: Option<&Span<'a>>,
-    ) -> (Vec<Span<'a>>, bool) {
-        let mut stack = Vec::new();
-        // For each number, the span of its last push, and whether that was in a merged block.
-        let mut pushes: HashMap<u32, (Option<&Span<'a>>, bool)> = HashMap::default();
-        let (mut has_returned, mut is_lost) = (false, false);
-        for pcs in path {
-            let instructions = self.instructions(&pcs);
-            let target = instructions.first().and_then(|first| first.span.as_ref());
-            let is_merged = match (pushes.get(pcs.start()), target) {
-                (Some((_, true)), _) => true,
-                (Some((Some(from), _)), Some(to)) if to.is_whole() => {
-                    !(self.is_from_ir || from.is_in(to.function) || from.names(to.function))
-                }
-                (Some((from, _)), Some(to)) => {
-                    !to.is_whole() && from.is_none_or(|from| !from.overlaps(to))
-                }
-                _ => false,
-            };
-            let mut twin = None;
-            for instruction in instructions {
-                let span = instruction.span.as_ref();
-                if let Some(number) = instruction.pushed {
-                    pushes.insert(number, (span, is_merged));
-                }
-                let Some(span) = span else { continue };
-                if is_merged {
-                    is_lost |= twin.get_or_insert(span).is_left_for(span);
-                } else {
-                    is_lost = false;
-                    if stack.is_empty() {
-                        // An inlined namesake may have the first instruction.
-                        let called =
-                            called.filter(|called| called.function.name == span.function.name);
-                        stack.extend(called.cloned().or_else(|| self.unmapped_entry(entry, span)));
-                    }
-                    visit(&mut stack, span, entry);
-                    has_returned = instruction.is_return
-                        && stack.last().is_some_and(|top| top.is_in(span.function));
-                }
-            }
-        }
-        // A return into a merged block shows neither the caller nor its statement.
-        if has_returned && let [.., caller, _] = &mut stack[..] {
-            caller.widen();
-            stack.pop();
-        }
-        (stack, is_lost)
-    }
-
-    /// Returns the fallback or receive function whose modifier has this span. No instruction of the dispatcher belongs
-    /// to such a function.
-    fn unmapped_entry(&self, entry: Option<&str>, span: &Span<'_>) -> Option<Span<'a>> {
-        let name = entry.filter(|name| [FALLBACK, RECEIVE].contains(name))?;
-        let mut callers = self.functions(name);
-        callers.find(|caller| caller.function.mentions.contains(&span.function.name))
     }
 
     /// Returns the whole spans of the functions with this name.
@@ -348,32 +293,5 @@ impl<'a> CodeMap<'a> {
                 bytes: function.range.clone(),
             })
         })
-    }
-}
-
-/// Updates the stack for an executed span, unless the control flow is implausible.
-fn visit<'a>(stack: &mut Vec<Span<'a>>, span: &Span<'a>, entry: Option<&str>) {
-    let function = span.function;
-    if let Some(depth) = stack
-        .iter()
-        .rposition(|outer| ptr::eq(outer.function, function))
-    {
-        stack.truncate(depth + 1);
-        if !span.is_whole() {
-            stack[depth] = span.clone();
-        }
-        return;
-    }
-    let is_called = |caller: &Span<'_>| {
-        let caller = caller.function;
-        caller.mentions.contains(&function.name)
-            || (caller.name == CONSTRUCTOR && function.name == CONSTRUCTOR)
-    };
-    // Modifiers and inlined functions follow each other without an instruction of their caller.
-    if let Some(depth) = stack.iter().rposition(is_called) {
-        stack.truncate(depth + 1);
-        stack.push(span.clone());
-    } else if stack.is_empty() && entry.is_none_or(|name| name == function.name) {
-        stack.push(span.clone());
     }
 }

@@ -6,18 +6,22 @@ use crate::{
     Cause, Location, StackFrame, StackTrace,
     abi::Item,
     artifacts::{Compiled, Project},
+    call_stack::Followed,
     cause::OUT_OF_GAS,
-    check::{self, Check, Site, Surroundings},
+    check::{self, Callers, Site, Surroundings},
     code_map::{CodeMap, Span},
     coverage::{called_function, stack_at_revert},
-    outline::{Owner, Source},
-    storage::Preimages,
+    outline::Owner,
+    profile::program::Program,
+    stack_trace::truncated,
     suspects::Review,
     syntax::{CONSTRUCTOR, FALLBACK},
 };
 use alloy::primitives::Bytes;
 use praline_chain::evm::trace::failed_run::{End, Frame, Position};
-use std::{collections::BTreeMap, sync::Arc};
+
+/// The limit on the failures that are followed behind the first one. `docs/limits.md` states it.
+const CAUSES_MAX: usize = 8;
 
 const SLT: u8 = 0x12;
 const RETURNDATASIZE: u8 = 0x3d;
@@ -28,7 +32,7 @@ const LIBRARY_GUARD: [(usize, u8); 2] = [(0, 0x73), (21, 0x30)];
 
 /// Explains the outermost frame of a failed run.
 pub fn explain(root: &Frame, project: &Project) -> StackTrace {
-    follow(root, project, &|_, _, _, _| None)
+    follow(root, project, &|_, _, _, _| {})
 }
 
 /// Does the same, and adds the values that decided the failure if the run has recorded them.
@@ -37,39 +41,85 @@ pub fn explain_with_values(
     project: &Project,
     surroundings: Surroundings<'_, '_>,
 ) -> StackTrace {
-    follow(root, project, &|run, callers, cause, stack| {
-        let Run {
-            frame,
-            contract,
-            entry,
-            ref map,
-            ..
-        } = *run;
-        let operations = frame.operations.as_deref()?;
-        let (mut contracts, mut preimages) = (Vec::new(), Preimages::new());
-        for (frame, contract) in callers.iter().rev() {
-            let own = frame.operations.as_ref();
-            if let Some(own) = own.filter(|own| own.account == operations.account) {
-                contracts.extend(*contract);
-                preimages.extend(own.preimages.clone());
-            }
-        }
-        let site = Site {
-            frame,
-            operations,
-            contract,
-            entry,
-            map,
-            cause,
-            stack,
-        };
-        check::explain(&site, (contracts, preimages), surroundings)
-    })
+    let inquiry = Inquiry {
+        project,
+        surroundings,
+        caught: &root.caught,
+    };
+    if root.end != End::Success {
+        return inquiry.explain(root, 0);
+    }
+
+    // An item inside another failed call is either that call's cause, or has not mattered.
+    let is_outermost = |item: &Frame| {
+        root.caught
+            .iter()
+            .all(|other| !check::is_inside(item, other))
+    };
+    let items = root
+        .caught
+        .iter()
+        .filter(|frame| frame.invocation.is_item && is_outermost(frame));
+    let mut trace = StackTrace::new(Cause::FailedItems, Bytes::new(), Vec::new());
+    trace
+        .caused_by
+        .extend(items.map(|item| inquiry.explain_inner(item, 1)));
+    trace
 }
 
-/// Gets the run in which a failure began, all frames down to it, the cause and its own stack.
-type ExplainCheck<'a> =
-    &'a dyn Fn(&Run<'_>, &[(&Frame, Option<&Compiled>)], &Cause, &[Span<'_>]) -> Option<Check>;
+/// What the explanations of all failures of one run share.
+struct Inquiry<'a, 'n> {
+    project: &'a Project,
+    surroundings: Surroundings<'a, 'n>,
+    caught: &'a [Frame],
+}
+
+impl Inquiry<'_, '_> {
+    fn explain_inner(&self, frame: &Frame, depth: usize) -> (String, StackTrace) {
+        let input = if frame.address.is_some() {
+            &frame.input
+        } else {
+            &frame.code
+        };
+        let headline = self
+            .surroundings
+            .names
+            .headline(None, frame.address, input, frame.value);
+        (crate::printable(&headline), self.explain(frame, depth))
+    }
+
+    fn explain(&self, outermost: &Frame, depth: usize) -> StackTrace {
+        let names = self.surroundings.names;
+        follow(outermost, self.project, &|run, callers, stack, trace| {
+            let operations = run.frame.operations.as_deref();
+            let account = operations.map(|operations| operations.account);
+            trace.named_cause = Some(truncated(names.cause_text(&trace.cause, account)));
+            trace.check = check::shortage(callers, &trace.cause, names);
+            let Some(operations) = operations.filter(|_| trace.check.is_none()) else {
+                return;
+            };
+
+            let site = Site {
+                frame: run.frame,
+                operations,
+                contract: run.contract,
+                entry: run.entry,
+                map: &run.program.map,
+                cause: &trace.cause,
+                stack,
+            };
+            let (check, culprit) = check::explain(&site, callers, self.caught, self.surroundings);
+            trace.check = check;
+            let culprit = culprit.filter(|_| depth < CAUSES_MAX);
+            trace
+                .caused_by
+                .extend(culprit.map(|inner| self.explain_inner(inner, depth + 1)));
+        })
+    }
+}
+
+/// Completes a trace. It gets the run in which the failure began, with its callers and its stack.
+type ExplainCheck<'a> = &'a dyn Fn(&Run<'_>, &Callers<'_>, &[Span<'_>], &mut StackTrace);
 
 fn follow(root: &Frame, project: &Project, explain_check: ExplainCheck<'_>) -> StackTrace {
     for frame in std::iter::successors(Some(root), |frame| Some(&*frame.last_call.as_ref()?.1)) {
@@ -91,12 +141,9 @@ fn follow(root: &Frame, project: &Project, explain_check: ExplainCheck<'_>) -> S
                 End::Revert => root.output.clone(),
                 _ => Bytes::new(),
             };
-            return StackTrace {
-                check: explain_check(&run, &callers, &cause, &stack),
-                cause,
-                data,
-                frames,
-            };
+            let mut trace = StackTrace::new(cause, data, frames);
+            explain_check(&run, &callers, &stack, &mut trace);
+            return trace;
         };
         frames.extend(run.frames(&run.shown_stack(position, None)));
         frame = inner;
@@ -128,49 +175,45 @@ struct Run<'a> {
     entry: Option<&'a Item>,
     /// Its function, in code of the IR pipeline, where it may have no instruction.
     function: Option<Span<'a>>,
-    map: CodeMap<'a>,
+    program: Program<'a>,
 }
 
 impl<'a> Run<'a> {
     fn new(frame: &'a Frame, project: &'a Project) -> Self {
-        static NO_SOURCES: BTreeMap<u32, Arc<Source>> = BTreeMap::new();
         let is_creation = frame.address.is_none();
         let contract = project.contract_at(&frame.code, frame.address);
-        let (map, sources) = contract
-            .and_then(|contract| contract.source_map(is_creation))
-            .unwrap_or(("", &NO_SOURCES));
         let entry = contract.and_then(|contract| match frame.address {
             Some(_) => contract.abi.called(&frame.input),
             None => contract.abi.constructor(),
         });
-        let map = CodeMap::new(&frame.code, map, sources).built_as(contract);
+        let program = Program::of_any(contract, &frame.code, is_creation);
         let function = contract
-            .filter(|_| map.is_from_ir && !is_creation)
+            .filter(|_| program.map.is_from_ir && !is_creation)
             .and_then(|contract| called_function(contract, &frame.input));
         Self {
             frame,
             contract,
             entry,
             function,
-            map,
+            program,
         }
     }
 
-    fn entry_name(&self) -> Option<&str> {
+    fn entry_name(&self) -> Option<&'a str> {
         let of_creation = self.frame.address.is_none().then_some(CONSTRUCTOR);
         of_creation.or(self.entry.map(Item::name))
     }
 
     fn stack(&self, end: Position) -> Vec<Span<'a>> {
-        self.followed(end).0
+        self.followed(end).stack
     }
 
-    fn followed(&self, end: Position) -> (Vec<Span<'a>>, bool) {
+    fn followed(&self, end: Position) -> Followed<'a> {
         // Without an entry only the dispatcher runs, whose constants may have the spans of any function.
         if self.frame.is_mocked || (self.entry_name().is_none() && !self.is_library()) {
-            return (Vec::new(), false);
+            return Followed::default();
         }
-        self.map.stack(
+        self.program.stack(
             self.frame.path(end),
             self.entry_name(),
             self.function.as_ref(),
@@ -179,22 +222,40 @@ impl<'a> Run<'a> {
 
     /// Returns the stack at a position without guessed lines. `cause`: the frame's own failure there.
     fn shown_stack(&self, end: Position, cause: Option<&Cause>) -> Vec<Span<'a>> {
-        let (mut stack, is_lost) = self.followed(end);
-        let is_from_ir = self.map.is_from_ir;
+        let Followed {
+            mut stack,
+            is_lost,
+            entered,
+        } = self.followed(end);
+        let is_from_ir = self.program.map.is_from_ir;
         if is_from_ir && stack.is_empty() && cause.is_none_or(|cause| !is_of_dispatcher(cause)) {
             stack.extend(self.entry_function());
         }
         if let Some(contract) = self.contract.filter(|_| is_from_ir || is_lost) {
             let sources = contract.derived().sources().map(|source| &**source);
-            let own = self.map.span(end.pc).filter(|_| is_from_ir);
+            let own = self.program.map.span(end.pc).filter(|_| is_from_ir);
             Review(sources.collect()).correct(&mut stack, cause, own);
+        }
+        if cause.is_some() {
+            stack = self.proven(stack);
+        }
+
+        // The corrections go by names, and so merge the calls of a recursion.
+        for calls in entered.chunk_by(|outer, inner| outer.is_in(inner.function)) {
+            let is_own = |span: &Span<'_>| span.is_in(calls[0].function);
+            let missing = calls
+                .len()
+                .saturating_sub(stack.iter().filter(|span| is_own(span)).count());
+            if let Some(first) = stack.iter().position(is_own) {
+                stack.splice(first..first, calls[..missing].iter().cloned());
+            }
         }
         stack
     }
 
     /// Returns the called function, unless another one of its name may be meant.
     fn entry_function(&self) -> Option<Span<'a>> {
-        let by_name = || only(self.map.functions(self.entry?.name()));
+        let by_name = || only(self.program.map.functions(self.entry?.name()));
         self.function.clone().or_else(by_name)
     }
 
@@ -214,8 +275,14 @@ impl<'a> Run<'a> {
             Cause::InvalidReturnData { .. } => last_call.as_ref().map(|(position, _)| *position),
             _ => None,
         };
-        let end = call.filter(|_| self.map.is_from_ir).unwrap_or(*position);
-        let stack = self.shown_stack(end, Some(cause));
+        let end = call
+            .filter(|_| self.program.map.is_from_ir)
+            .unwrap_or(*position);
+        self.shown_stack(end, Some(cause))
+    }
+
+    /// Returns the stack that the revert data proves, if that differs from the followed one.
+    fn proven(&self, stack: Vec<Span<'a>>) -> Vec<Span<'a>> {
         let has_data = !self.frame.is_mocked && !self.frame.output.is_empty();
         let Some(proven) = self
             .contract
@@ -229,7 +296,7 @@ impl<'a> Run<'a> {
             own.is_in(proven.function) && !own.is_whole() && proven.bytes.contains(&own.bytes.start)
         };
         let is_confirmed =
-            !self.map.is_from_ir && stack.last().zip(proven.last()).is_some_and(is_same);
+            !self.program.map.is_from_ir && stack.last().zip(proven.last()).is_some_and(is_same);
         if is_confirmed { stack } else { proven }
     }
 
@@ -258,7 +325,7 @@ impl<'a> Run<'a> {
             } else {
                 *pcs.start()
             };
-            self.map.opcodes(&(first..=*pcs.end())).rev()
+            self.program.map.opcodes(&(first..=*pcs.end())).rev()
         })
     }
 
@@ -360,7 +427,7 @@ impl<'a> Run<'a> {
         let is_decoding = inner.end == End::Success
             && self.is_at_last_call(statement)
             // In code of the IR pipeline, later statements may have run without a span.
-            && (!self.map.is_from_ir || self.lacks_data(statement, *position));
+            && (!self.program.map.is_from_ir || self.lacks_data(statement, *position));
         is_decoding.then_some(Cause::InvalidReturnData {
             address: inner.address?,
             has_code: !inner.code.is_empty(),

@@ -1,7 +1,7 @@
 //! Reads a compiler's artifacts, and explains a failed run with them: its cause, and its Solidity stack trace.
 //!
 //! ```text
-//! artifacts/  directory → contracts, source maps    code_map     instruction → source span; path → call stack
+//! artifacts/  directory → contracts, source maps    code_map     instruction → source span
 //! outline     source text → functions               infer        failed frames → cause and stack trace
 //! abi         functions, errors and events          stack_trace  the result, and its text
 //! cause       the causes and their messages         decode/      calls, logs and proxies → names
@@ -10,7 +10,7 @@
 //! syntax      source text → tokens and declarations realign      a shifted source map → one that fits
 //! gaps        what a report does not know           scope        the sources of a report
 //! check       a failed check → its values           storage      a slot → its variables
-//! types       a name → its declaration and type
+//! types       a name → its declaration and type     call_stack   path → running functions
 //! call_tree   instructions → calls, writes and events in order
 //! ```
 //!
@@ -19,6 +19,7 @@
 
 mod abi;
 mod artifacts;
+mod call_stack;
 #[doc(hidden)]
 pub mod call_tree;
 mod cause;
@@ -44,13 +45,13 @@ mod tests;
 mod types;
 mod values;
 
-#[doc(hidden)]
-pub use artifacts::FoundryConfig;
 pub use artifacts::{
     Artifact, ArtifactError, Artifacts, Bundle, Compiled, ContractNames, DEFAULT_LIMIT,
     Directories, FILE_BYTES_MAX, Index, Listed, Project, Publication, Record, SourceFile, Sources,
     Unreadable, hardhat_config, project_around,
 };
+#[doc(hidden)]
+pub use artifacts::{FoundryConfig, projects_below};
 pub use cause::Cause;
 pub use coverage::{
     BranchCoverage, Coverage, CoverageReport, FileCoverage, FunctionCoverage, LineCoverage,

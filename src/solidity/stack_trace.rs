@@ -25,6 +25,12 @@ pub struct StackTrace {
     /// The values that decided the failure, if they were asked for.
     #[doc(hidden)]
     pub check: Option<Check>,
+    /// The cause with the names of accounts and the units of amounts, if values were asked for.
+    #[doc(hidden)]
+    pub named_cause: Option<String>,
+    /// The inner calls whose failures have led to this one, each with its headline.
+    #[doc(hidden)]
+    pub caused_by: Vec<(String, StackTrace)>,
 }
 
 /// A function call in a stack trace.
@@ -77,32 +83,70 @@ impl Location {
 }
 
 impl StackTrace {
+    pub(crate) fn new(cause: Cause, data: Bytes, frames: Vec<StackFrame>) -> Self {
+        Self {
+            cause,
+            data,
+            frames,
+            check: None,
+            named_cause: None,
+            caused_by: Vec::new(),
+        }
+    }
+
     /// Returns the cause as text, truncated if it is long.
     pub fn message(&self) -> String {
         truncated(self.cause.to_string())
     }
 
-    /// Returns the lines of its check, which follow its own text in a terminal.
+    /// Returns the whole text for a reader, with the check below its frame, and the inner failures.
     #[doc(hidden)]
-    pub fn check_text(&self) -> String {
-        self.check
-            .as_ref()
-            .map(Check::to_string)
-            .unwrap_or_default()
+    pub fn explanation(&self) -> String {
+        let cause = self
+            .named_cause
+            .clone()
+            .unwrap_or_else(|| self.cause.to_string());
+        let mut text = self.text_with(cause, self.check.as_ref());
+        for (call, inner) in &self.caused_by {
+            let word = if self.cause == Cause::FailedItems {
+                "failed:"
+            } else {
+                "caused by"
+            };
+            text.extend(["\n    ", word, " ", call, ", which ", &inner.explanation()]);
+        }
+        text
     }
 
-    /// Returns the whole text, with another description of the cause.
-    pub(crate) fn text_with(&self, cause: String) -> String {
-        let frames = self.frames.iter().take(PRINTED_FRAMES_MAX);
+    /// Returns its rough size in memory.
+    #[doc(hidden)]
+    pub fn bytes(&self) -> usize {
+        let inner = self
+            .caused_by
+            .iter()
+            .map(|(call, inner)| call.len() + inner.bytes());
+        self.frames.len() * LINES_AROUND * LINE_MAX
+            + 3 * self.data.len()
+            + self.check.as_ref().map_or(0, Check::bytes)
+            + inner.sum::<usize>()
+    }
+
+    /// Returns a description of the cause, followed by the frames.
+    pub(crate) fn text_with(&self, cause: String, check: Option<&Check>) -> String {
         let mut lines = vec![truncated(cause)];
-        lines.extend(frames.map(|frame| format!("at {frame}")));
+        for (index, frame) in self.frames.iter().take(PRINTED_FRAMES_MAX).enumerate() {
+            lines.push(match check.filter(|check| check.frame == index) {
+                Some(check) => format!("at {frame}{check}"),
+                None => format!("at {frame}"),
+            });
+        }
         let more = self.frames.len().saturating_sub(PRINTED_FRAMES_MAX);
         lines.extend((more > 0).then(|| format!("… {more} more")));
         lines.join("\n    ")
     }
 }
 
-fn truncated(mut message: String) -> String {
+pub(crate) fn truncated(mut message: String) -> String {
     if let Some((end, _)) = message.char_indices().nth(MESSAGE_MAX) {
         message.replace_range(end.., "…");
     }
@@ -111,7 +155,7 @@ fn truncated(mut message: String) -> String {
 
 impl fmt::Display for StackTrace {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.text_with(self.cause.to_string()))
+        f.write_str(&self.text_with(self.cause.to_string(), None))
     }
 }
 

@@ -1,5 +1,7 @@
 //! Resolves the types in a source to those of the ABI, through all files that a contract imports.
 
+mod lineage;
+
 use crate::{
     artifacts::Compiled,
     code_map::Span,
@@ -9,7 +11,7 @@ use crate::{
 use alloy::dyn_abi::DynSolType;
 use alloy_json_abi::{InternalType, Param};
 use std::{
-    cell::Cell,
+    cell::{Cell, RefCell},
     collections::{BTreeMap, HashMap, HashSet},
     ptr,
 };
@@ -58,6 +60,7 @@ pub(crate) enum Definition<'a> {
     Constant(Vec<&'a str>),
 }
 
+type Lineages<'a> = HashMap<(*const Source, Option<&'a str>), Option<Vec<NameScope<'a>>>>;
 type Declared<'a> = (NameScope<'a>, Definition<'a>);
 
 /// The declarations of a contract's sources, by name.
@@ -68,6 +71,7 @@ pub(crate) struct NamedTypes<'a> {
     /// For each file, those that it imports with all their names.
     included: HashMap<*const Source, Vec<&'a Source>>,
     parts: Cell<usize>,
+    lineages: RefCell<Lineages<'a>>,
 }
 
 impl<'a> NamedTypes<'a> {
@@ -110,12 +114,15 @@ impl<'a> NamedTypes<'a> {
                             ..scope
                         },
                     );
-                    Definition::Contract(
-                        syntax
-                            .outer(at + 2..find("{"))
-                            .map(|at| syntax.word(at))
-                            .collect(),
-                    )
+                    // The arguments of bases are left out, but the expression of a layout is whole.
+                    let end = find("{");
+                    let layout = syntax.find(at + 2..end, &["layout"]);
+                    let rest = syntax.find(layout..end, &["is"]);
+                    let header = syntax
+                        .outer(at + 2..layout)
+                        .chain(layout..rest)
+                        .chain(syntax.outer(rest..end));
+                    Definition::Contract(header.map(|at| syntax.word(at)).collect())
                 }
                 "type" if syntax.word(at + 2) == "is" => {
                     Definition::Elementary(syntax.word(at + 3))

@@ -3,13 +3,15 @@
 use super::{CliError, flags::endpoints};
 use crate::config::{Config, Settings, chains::Network};
 use praline_chain::catalogue::check_name;
-use praline_solidity::project_around;
-use std::env;
+use praline_solidity::{project_around, projects_below};
+use std::{env, path::Path};
 
 /// Uses the artifacts of the project around the working directory, unless the config names others or none.
 pub(super) fn complete(config: &mut Config, settings: &Settings) -> Result<(), CliError> {
     if let (None, Ok(dir)) = (&config.files.artifacts, env::current_dir()) {
-        config.files.artifacts = project_around(&dir).map(ToOwned::to_owned);
+        config.files.artifacts = project_around(&dir)
+            .or_else(|| is_monorepo(&dir, config).then_some(&dir))
+            .map(ToOwned::to_owned);
     }
     let fork = &config.fork;
     if settings.get("fork.sources").is_some() && fork.urls.is_empty() && !fork.offline {
@@ -19,6 +21,20 @@ pub(super) fn complete(config: &mut Config, settings: &Settings) -> Result<(), C
         });
     }
     add_networks(config)
+}
+
+/// Returns whether the projects below a directory belong to this chain. A chain keeps and shows the
+/// sources of its contracts, so one that other machines reach takes them only from a repository.
+fn is_monorepo(dir: &Path, config: &Config) -> bool {
+    let general = [env::home_dir(), Some(env::temp_dir())]
+        .into_iter()
+        .flatten();
+    let is_general = general
+        .flat_map(std::fs::canonicalize)
+        .any(|general| dir.canonicalize().is_ok_and(|dir| general.starts_with(dir)));
+    let is_private =
+        config.is_on_one_machine() && config.server.host.iter().all(std::net::IpAddr::is_loopback);
+    !is_general && (is_private || dir.join(".git").exists()) && !projects_below(dir).is_empty()
 }
 
 /// Adds the networks of `foundry.toml` that the config does not name. One without a usable URL is left out, unless a

@@ -224,6 +224,17 @@ impl Banner<'_> {
         }
         fields.push(("Data", self.data()));
         fields.extend(FoundArtifacts::of(self.config).map(|found| ("Artifacts", found.line())));
+        if self.config.files.artifacts.is_none() {
+            let on_fork = if self.fork.is_some() {
+                " or `--fork-sources`"
+            } else {
+                ""
+            };
+            fields.push((
+                "Artifacts",
+                format!("no project found; for names and lines, pass `--artifacts DIR`{on_fork}"),
+            ));
+        }
         let measures = &local.measures;
         for (name, path) in [
             ("Coverage", &measures.coverage),

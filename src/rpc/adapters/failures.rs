@@ -139,7 +139,7 @@ fn report(
         && let Ok(Some(frame)) = failed_run::of_transaction(block, index, limits)
     {
         let trace = explain(&frame, &call.lookup().project(view));
-        return Err(error.explained(shown_cause(call, trace), None));
+        return Err(error.explained(shown_cause(call, &trace), None));
     }
     Err(error)
 }

@@ -14,7 +14,7 @@ use super::{
     writers::{Start, Writers, version_at},
 };
 use crate::protocol::error::RpcError;
-use alloy::{eips::BlockId, primitives::B256};
+use alloy::{consensus::Transaction as _, eips::BlockId, primitives::B256};
 use praline_chain::{
     block::BlockRecord,
     command::Write,
@@ -22,8 +22,8 @@ use praline_chain::{
         bundle::Failures,
         call::call_with_console,
         trace::{
-            self, TracedCall,
-            failed_run::{self, Detail},
+            self, TracedCall, batches,
+            failed_run::{self, Detail, End},
         },
     },
     view::View,
@@ -42,7 +42,14 @@ fn detail(with_values: bool) -> Detail {
     }
 }
 
-/// Returns the stack trace of a mined transaction, or `None` if it succeeded.
+/// Returns whether a mined transaction has failed, or may have run a batch with a failed item.
+pub(crate) fn may_have_failure(block: &BlockRecord, index: usize) -> bool {
+    let receipt = &block.receipts[index].receipt;
+    !receipt.status()
+        || batches::may_have_failed_item(block.transactions[index].envelope.input(), receipt.logs())
+}
+
+/// Returns the stack trace of a mined transaction, or `None` if it and all its items succeeded.
 pub(crate) async fn of_transaction(
     call: &Call,
     hash: B256,
@@ -51,6 +58,9 @@ pub(crate) async fn of_transaction(
     let (lookup, own) = (call.lookup(), Arc::clone(&call.context));
     run_traced(call, None, move |view, limits, _| {
         let (record, index) = find_transaction(view, hash, limits)?;
+        if !may_have_failure(&record, index) {
+            return Ok(None);
+        }
         let frame = with_block(view, &record, |block| {
             Ok(failed_run::of_transaction_with(
                 detail(with_values),
@@ -110,7 +120,7 @@ fn trace_of(
     block: Option<B256>,
     writers: Writers<'_>,
 ) -> Result<StackTrace, RpcError> {
-    if !HAS_VALUES || frame.operations.is_none() {
+    if !HAS_VALUES || (frame.operations.is_none() && frame.end != End::Success) {
         return Ok(explain(frame, project));
     }
     names_in(context, &local_view(context), project, block, |names| {
@@ -118,22 +128,20 @@ fn trace_of(
     })
 }
 
-/// Measures a call that failed with `error`, and prints and keeps its stack trace, if the node has artifacts. Returns
-/// the error with its cause.
+/// Measures a call that failed with `error`, and prints and keeps its stack trace. Returns the error
+/// with its cause.
 pub(crate) async fn report_call(
     call: &Call,
     traced: Arc<TracedCall>,
     id: BlockId,
     error: RpcError,
 ) -> RpcError {
-    let Some(data) = error
-        .failure_data()
-        .filter(|_| call.node.contracts.may_know())
-    else {
+    let Some(data) = error.failure_data().filter(|_| call.explains_failures()) else {
         return error;
     };
+    meter::count_call(call, &traced, id, true).await;
     match report_failure(call, traced, id, &data).await {
-        Some((trace, logged)) => error.explained(shown_cause(call, trace), logged),
+        Some((trace, logged)) => error.explained(shown_cause(call, &trace), logged),
         None => error,
     }
 }
@@ -162,10 +170,22 @@ pub(crate) async fn report_estimate(
 pub(crate) async fn report_sequence(call: &Call, mut failures: Failures, id: BlockId) {
     call.printer().print_console(&failures.take_console_lines());
     for (traced, data) in failures.calls {
-        let reported = report_failure(call, Arc::new(traced), id, &data).await;
+        let traced = Arc::new(traced);
+        meter::count_call(call, &traced, id, true).await;
+        let reported = report_failure(call, traced, id, &data).await;
         if let (Some(narrator), Some((_, Some(text)))) = (&call.printer().narrator, reported) {
             narrator.explained(call.method, "[…]", "a call has failed", &text);
         }
+    }
+}
+
+/// Reports the failed items of a batch, such as the reads that wagmi sends through Multicall3.
+pub(crate) async fn report_items(call: &Call, traced: Arc<TracedCall>, id: BlockId) {
+    if call.printer().prints_failures()
+        && let Some((_, Some(text))) = report_failure(call, traced, id, &[]).await
+        && let Some(narrator) = &call.printer().narrator
+    {
+        narrator.explained(call.method, "[…]", "a call has failed", &text);
     }
 }
 
@@ -175,8 +195,7 @@ async fn report_failure(
     traced: Arc<TracedCall>,
     id: BlockId,
     data: &[u8],
-) -> Option<(StackTrace, Option<String>)> {
-    meter::count_call(call, &traced, id, true).await;
+) -> Option<(Arc<StackTrace>, Option<String>)> {
     // The chain may have changed between the two runs.
     let found = of_call(
         call,
@@ -187,6 +206,7 @@ async fn report_failure(
     .await
     .ok()?;
     let (trace, context) = found.filter(|(trace, _)| trace.data[..] == *data)?;
+    let trace = Arc::new(trace);
     let failed = Arc::new(FailedCall {
         method: call.method,
         chain: call.chain_name().map(str::to_owned),
@@ -194,25 +214,26 @@ async fn report_failure(
         call: Arc::clone(&traced),
         context,
         archive: Arc::downgrade(call.backend.archive()),
-        check: trace.check.clone(),
+        trace: Arc::clone(&trace),
     });
-    // A node in a tab builds no call trees.
-    let kept = random(&*call.node.host)
-        .ok()
-        .map(FailureId::new)
-        .filter(|id| cfg!(feature = "server") && call.node.kept_failures.add(*id, &failed));
-    call.printer().failed_calls.add(kept, &failed, &trace);
+    let kept = call.printer().failed_calls.add(&failed, |earlier| {
+        earlier.inspect(|id| call.node.kept_failures.remove(*id));
+        let id = earlier.or_else(|| random(&*call.node.host).ok().map(FailureId::new))?;
+        // A node in a tab builds no call trees.
+        (cfg!(feature = "server") && call.node.kept_failures.add(id, &failed)).then_some(id)
+    });
     let link = kept.map(|id| debug_link(call, format_args!("failure/{id}")));
     let logged = explanation(call, traced, &trace, link.unwrap_or_default()).await;
     Some((trace, logged))
 }
 
 /// Returns the cause for the caller's error. Without the right to names, it is what the data alone says.
-pub(crate) fn shown_cause(call: &Call, trace: StackTrace) -> Cause {
-    match trace.cause {
+pub(crate) fn shown_cause(call: &Call, trace: &StackTrace) -> Option<Cause> {
+    // Whether the node prints must not change an error.
+    call.node.contracts.may_know().then(|| match &trace.cause {
         Cause::CustomError { .. } if !call.may_read_names() => Cause::of_revert(&trace.data),
-        cause => cause,
-    }
+        cause => cause.clone(),
+    })
 }
 
 /// Returns the call that estimates a write's gas, if it has no limit and its failure is reported.
@@ -232,7 +253,7 @@ pub(crate) fn estimate_of(
         request: request.clone(),
         ..TracedCall::default()
     };
-    let is_reported = call.node.contracts.may_know() || call.printer().wants_console();
+    let is_reported = call.explains_failures() || call.printer().wants_console();
     (is_reported && request.gas.is_none()).then(|| Arc::new(traced()))
 }
 

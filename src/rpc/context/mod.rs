@@ -221,6 +221,11 @@ impl Context {
         }
     }
 
+    /// Returns whether a failed call runs again to be explained. Its values need no sources.
+    pub(crate) fn explains_failures(&self) -> bool {
+        self.printer.prints_failures() || self.node.contracts.may_know()
+    }
+
     /// Returns what an operator should look at.
     pub(crate) fn warnings(&self) -> Vec<String> {
         [self.backend.warnings(), self.node.rules.differences()].concat()

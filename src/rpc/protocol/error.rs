@@ -82,7 +82,7 @@ pub(crate) struct RpcError {
     /// The cause, kept if another profile words it differently.
     cause: Option<Box<Cause>>,
     /// The cause of a revert or halt as the artifacts explain it, and the text for the node's log.
-    inferred: Option<Box<(solidity::Cause, Option<String>)>>,
+    inferred: Option<Box<(Option<solidity::Cause>, Option<String>)>>,
 }
 
 /// The structured cause of an error, from which an adapter builds its message.
@@ -161,7 +161,7 @@ impl RpcError {
 
     /// Returns what the artifacts say about a revert or a halt.
     pub(crate) fn inferred(&self) -> Option<&solidity::Cause> {
-        self.inferred.as_deref().map(|(inferred, _)| inferred)
+        self.inferred.as_deref()?.0.as_ref()
     }
 
     /// Redacts any tokens that the message quotes from the request.
@@ -189,7 +189,11 @@ impl RpcError {
     }
 
     /// Adds what the artifacts say about a revert or a halt.
-    pub(crate) fn explained(self, inferred: solidity::Cause, logged: Option<String>) -> Self {
+    pub(crate) fn explained(
+        self,
+        inferred: Option<solidity::Cause>,
+        logged: Option<String>,
+    ) -> Self {
         let inferred = Some(Box::new((inferred, logged)));
         Self { inferred, ..self }
     }

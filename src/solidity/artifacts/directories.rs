@@ -29,7 +29,8 @@ const UNKNOWN_MAX: usize = 16_384;
 /// The directories of a project's tools, or a single one. They need not exist yet.
 #[derive(Debug)]
 pub struct Directories {
-    dir: PathBuf,
+    /// The given directory, or the projects below it.
+    dirs: Vec<PathBuf>,
     limit: Limit,
     state: Mutex<State>,
 }
@@ -73,8 +74,11 @@ enum Content {
 impl Directories {
     /// Creates the reader of a project's root, or of a directory of artifacts. `limit` bounds the size of each file.
     pub fn new(dir: PathBuf, limit: Limit) -> Self {
+        let below = layout::project_around(&dir)
+            .is_none()
+            .then(|| layout::projects_below(&dir));
         Self {
-            dir,
+            dirs: below.filter(|below| !below.is_empty()).unwrap_or(vec![dir]),
             limit,
             state: Mutex::default(),
         }
@@ -82,7 +86,7 @@ impl Directories {
 
     /// Returns whether the directory has a config of Foundry, Hardhat or Truffle.
     pub fn is_project(&self) -> bool {
-        layout::is_project(&self.dir)
+        self.dirs.iter().any(|dir| layout::is_project(dir))
     }
 
     /// Returns each directory with the number of its artifacts. It reads only as many files as it takes to find one.
@@ -99,7 +103,7 @@ impl Directories {
     }
 
     fn readers(&self) -> impl Iterator<Item = Artifacts> {
-        let layouts = Layout::all(&self.dir).into_iter();
+        let layouts = self.dirs.iter().flat_map(|dir| Layout::all(dir));
         layouts.map(|layout| Artifacts::of(layout, self.limit))
     }
 

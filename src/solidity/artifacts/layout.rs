@@ -45,6 +45,39 @@ pub fn project_around(start: &Path) -> Option<&Path> {
     start.ancestors().find(|dir| is_project(dir))
 }
 
+/// Returns the projects up to three levels below a directory, as in a monorepo. The search follows
+/// no link, and leaves out hidden directories, dependencies and the fixtures of tests.
+#[doc(hidden)]
+pub fn projects_below(start: &Path) -> Vec<PathBuf> {
+    const SKIPPED: [&str; 6] = ["node_modules", "lib", "target", "vendor", "test", "tests"];
+    const ENTRIES_PER_LEVEL_MAX: usize = 2_000;
+    const PROJECTS_MAX: usize = 16;
+    let is_searched = |entry: &fs::DirEntry| {
+        let is_wanted = |name: &str| !name.starts_with('.') && !SKIPPED.contains(&name);
+        entry.file_type().is_ok_and(|kind| kind.is_dir())
+            && entry.file_name().to_str().is_some_and(is_wanted)
+    };
+
+    let mut projects = Vec::new();
+    let mut level = vec![start.to_owned()];
+    for _ in 0..3 {
+        let entries = level
+            .iter()
+            .flat_map(fs::read_dir)
+            .flatten()
+            .take(ENTRIES_PER_LEVEL_MAX)
+            .flatten();
+        level = entries
+            .filter(is_searched)
+            .map(|entry| entry.path())
+            .collect();
+        level.sort();
+        projects.extend(level.extract_if(.., |dir| is_project(dir)));
+    }
+    projects.truncate(PROJECTS_MAX);
+    projects
+}
+
 pub(super) fn is_project(dir: &Path) -> bool {
     dir.join(FOUNDRY_CONFIG).is_file()
         || truffle_config(dir)

@@ -25,7 +25,7 @@ pub use {
     directories::Directories,
     foundry::FoundryConfig,
     index::{Index, Unreadable},
-    layout::{hardhat_config, project_around},
+    layout::{hardhat_config, project_around, projects_below},
     names::ContractNames,
     project::Project,
     publication::Publication,

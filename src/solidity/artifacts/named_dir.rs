@@ -7,7 +7,7 @@ use std::{
 
 /// Returns the directory that a config gives to `key`.
 pub(super) fn named_dir(config: &Path, key: &str) -> Option<PathBuf> {
-    let path = named_path(&fs::read_to_string(config).ok()?, key)?;
+    let path = named_path(&String::from_utf8_lossy(&fs::read(config).ok()?), key)?;
     Some(config.parent()?.join(path).components().collect())
 }
 

@@ -93,7 +93,7 @@ impl<'a> Narrative<'a> {
         )
     }
 
-    pub(crate) fn revert_text(&self, contract: Option<Address>, data: &Bytes) -> String {
+    fn revert_text(&self, contract: Option<Address>, data: &Bytes) -> String {
         match self.decoder.failure(contract, data) {
             Cause::CustomError { name, arguments } => {
                 format!("reverted with {name}({})", self.list(&arguments))

@@ -213,7 +213,7 @@ impl<'a> Site<'a> {
 
     /// Returns the last jump of an `if`. The optimizer may share the jumps of two equal tests, so
     /// the search ends at a statement outside of this one.
-    fn jump_of_guard(&self, guard: &Span<'a>, end: usize) -> Option<usize> {
+    pub(super) fn jump_of_guard(&self, guard: &Span<'a>, end: usize) -> Option<usize> {
         let mut inside = self
             .jumps_before(end)
             .take_while(|jump| !self.is_beside(*jump, guard));
@@ -260,7 +260,7 @@ impl<'a> Site<'a> {
     }
 
     /// Returns whether the side that a jump did not take reverts without another decision.
-    fn fails_either_way(&self, jump: usize) -> bool {
+    pub(super) fn fails_either_way(&self, jump: usize) -> bool {
         let jump = &self.operations.list[jump];
         let [target, condition] = [0, 1].map(|place| self.operations.operand(jump, place));
         let start = if condition.is_zero() {

@@ -1,7 +1,7 @@
 //! Names a value after its source: an argument, a variable, a call or the environment.
 
 use super::{
-    Origin, Site,
+    Callers, Origin, Site,
     fields::field_at,
     terms::{Bits, Kind, Term, is_call},
 };
@@ -71,9 +71,28 @@ pub(super) struct Names<'a, 'n> {
 impl<'a, 'n> Names<'a, 'n> {
     pub(super) fn new(
         site: &'a Site<'a>,
-        (contracts, preimages): (Vec<&'a Compiled>, Preimages),
+        callers: &Callers<'a>,
         narrative: &'a Narrative<'n>,
     ) -> Self {
+        // A proxy or a library's caller may have declared a variable, or have hashed its key.
+        let mut contracts = Vec::new();
+        let mut preimages = Preimages::new();
+        for (frame, contract) in callers.iter().rev() {
+            if let Some(own) = frame
+                .operations
+                .as_ref()
+                .filter(|own| own.account == site.operations.account)
+            {
+                contracts.extend(*contract);
+                preimages.extend(
+                    own.preimages
+                        .clone()
+                        .into_iter()
+                        .filter(|(_, input)| input.len() >= 32),
+                );
+            }
+        }
+
         Self {
             site,
             contracts,
@@ -232,7 +251,7 @@ impl<'a, 'n> Names<'a, 'n> {
             .find(|call| call.operation == operation)
     }
 
-    fn result(&self, call: &InnerCall, offset: usize) -> Option<(String, String)> {
+    pub(super) fn result(&self, call: &InnerCall, offset: usize) -> Option<(String, String)> {
         let names = self.narrative;
         if call.to == Address::with_last_byte(1) {
             return (call.output.len() == offset + 32)
@@ -303,15 +322,10 @@ impl<'a, 'n> Names<'a, 'n> {
             op::CREATE | op::CREATE2 => ("the created address".to_owned(), "address", Origin::Call),
             _ if is_call(opcode) => {
                 let call = self.call(index)?;
-                let origin = if operations.list[index].result.is_zero() && !call.output.is_empty() {
-                    Origin::FailedCall(self.narrative.revert_text(Some(call.to), &call.output))
-                } else {
-                    Origin::Call
-                };
                 (
                     format!("success of {}", self.call_name(call)),
                     "bool",
-                    origin,
+                    Origin::Call,
                 )
             }
             _ => environment(opcode).map(|(name, kind, origin)| (name.to_owned(), kind, origin))?,

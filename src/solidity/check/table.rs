@@ -2,8 +2,11 @@
 
 use super::{
     Check, CheckedValue, Origin, Site, Surroundings, Writer,
+    branches::Decision,
+    hashes,
     names::{NUMBER, Named, Names},
     operands::{Label, Operands},
+    readable,
     terms::{Kind, Term},
 };
 use crate::{storage::Type, syntax::tokens};
@@ -68,17 +71,46 @@ impl<'a, 'n> Table<'a, 'n> {
         }
     }
 
-    pub(super) fn into_check(self, statement: Option<String>) -> Option<Check> {
-        let Self {
+    pub(super) fn into_check(mut self, decision: &Decision<'_>) -> Option<Check> {
+        self.add_returned_false();
+        let names = self.surroundings.names;
+        let values: Vec<_> = self
+            .values
+            .into_iter()
+            .flat_map(|value| hashes::with_inputs(value, self.site.operations, names))
+            .collect();
+
+        // A helper that only reverts has its guard in the caller.
+        let is_in_caller = decision
+            .condition
+            .as_ref()
+            .zip(self.site.stack.last())
+            .is_some_and(|(condition, top)| !condition.is_in(top.function));
+        (!values.is_empty()).then(|| Check {
+            statement: decision.statement.clone(),
+            frame: is_in_caller.into(),
             values,
-            is_truncated,
-            ..
-        } = self;
-        (!values.is_empty()).then_some(Check {
-            statement,
-            values,
-            is_truncated,
+            is_truncated: self.is_truncated,
         })
+    }
+
+    /// Adds the result of the last call if it is `false`, which a list that shows only the call's
+    /// success or the size of its result would hide.
+    fn add_returned_false(&mut self) {
+        let is_about_call = |value: &CheckedValue| {
+            value.name.starts_with("success of ") || value.name == "returndatasize()"
+        };
+        if let Some(call) = self.site.operations.calls.back()
+            && call.output[..] == [0; 32]
+            && self.values.iter().any(is_about_call)
+            && let Some((name, kind)) = self.names.result(call, 0)
+            && kind == "bool"
+            && self.values.iter().all(|value| value.name != name)
+        {
+            let mut returned = CheckedValue::fact(&name, U256::ZERO, "false".to_owned(), "");
+            returned.origin = Origin::Call;
+            self.values.insert(0, returned);
+        }
     }
 
     pub(super) fn add_operands(&mut self, operands: &Operands, statement: &str) {
@@ -95,6 +127,7 @@ impl<'a, 'n> Table<'a, 'n> {
         };
         let declared = typed.as_ref().and_then(|named| Some(named.stored?.0));
         let shown = Shown { kind, declared };
+        let first = self.values.len();
         for (term, label) in &operands.terms {
             // One long computation must leave room for the other operands.
             self.limit = VALUES_MAX.min(self.values.len() + VALUES_MAX / 2);
@@ -140,6 +173,11 @@ impl<'a, 'n> Table<'a, 'n> {
             }
             self.add_inputs(term, U256::MAX);
         }
+        readable::annotate(
+            self.values.get_mut(first..).unwrap_or_default(),
+            self.site,
+            self.surroundings.names,
+        );
     }
 
     /// Adds the named values that have gone into some bits of a term.
@@ -238,6 +276,7 @@ impl<'a, 'n> Table<'a, 'n> {
         self.values.push(CheckedValue {
             name,
             text,
+            readable: None,
             word: named.value,
             origin: named.origin,
             note,
@@ -247,7 +286,6 @@ impl<'a, 'n> Table<'a, 'n> {
 
     fn note(&self, origin: &Origin) -> String {
         let writer = match (origin, self.site.entry) {
-            (Origin::FailedCall(cause), _) => return format!("it {cause}"),
             (Origin::Argument, Some(entry)) => return format!("an argument of {}", entry.name()),
             (
                 Origin::Storage {

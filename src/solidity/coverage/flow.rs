@@ -182,8 +182,6 @@ pub(super) enum Visibility {
 pub(super) struct Contract {
     pub(super) name: String,
     pub(super) is_library: bool,
-    /// The names of its bases, in the order of the source.
-    pub(super) bases: Vec<String>,
     /// The names of its public state variables, which may override functions.
     pub(super) getters: Vec<String>,
 }

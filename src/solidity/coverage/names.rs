@@ -8,11 +8,11 @@ use super::{
     flow::{Call, Contract, Function, Kind, Type, Variable, Visibility},
     program::Target,
 };
-use crate::syntax::{CONSTRUCTOR, FALLBACK, RECEIVE};
+use crate::{
+    syntax::{CONSTRUCTOR, FALLBACK, RECEIVE},
+    types::{NameScope, NamedTypes},
+};
 use std::collections::{HashMap, HashSet};
-
-/// The limit on the depth of inheritance.
-const DEPTH_MAX: usize = 64;
 
 /// A contract, by the index of its file and its index there.
 type Id = (usize, usize);
@@ -72,10 +72,19 @@ impl<'a> Names<'a> {
                 });
             }
         }
-        if let Some(compiled) = names.contract_named(name, own, None) {
+
+        let mut namesakes = names.contracts.get(name).cloned().unwrap_or_default();
+        namesakes.retain(|(file, _)| own.is_none_or(|own| own == *file));
+        if let [compiled] = namesakes[..] {
             names.is_library = names.contract(compiled).is_library;
-            if let Some(line) = names.linearize(compiled, 0) {
-                (names.line, names.is_whole) = (line, true);
+            let types = NamedTypes::new(files.iter().map(|file| &*file.source).collect());
+            if let Some(line) = names.line_of(compiled, &types) {
+                names.lines = line
+                    .iter()
+                    .filter_map(|id| Some((*id, names.line_of(*id, &types)?)))
+                    .collect();
+                names.line = line;
+                names.is_whole = true;
             }
         }
         names
@@ -85,49 +94,24 @@ impl<'a> Names<'a> {
         &self.files[file].source.flow().contracts[index]
     }
 
-    /// Returns the contract that a name means in a file. Of several in other files, only interfaces can be ignored.
-    fn contract_named(&self, name: &str, file: Option<usize>, heir: Option<Id>) -> Option<Id> {
-        // A contract can inherit from one of its own name, which it imports with another.
-        let mut named = self.contracts.get(name)?.clone();
-        named.retain(|id| Some(*id) != heir);
-        if let Some(near) = named.iter().find(|id| Some(id.0) == file) {
-            return Some(*near);
-        }
-        let has_code = |(file, index): &&Id| {
-            let mut nodes = self.files[*file].source.flow().nodes.iter();
-            nodes.any(|node| node.contract == Some(*index))
+    /// Returns a contract with its bases, the most derived first.
+    fn line_of(&self, id: Id, types: &NamedTypes<'a>) -> Option<Vec<Id>> {
+        let scope_of = |id: Id| NameScope {
+            source: &self.files[id.0].source,
+            contract: Some(&self.contract(id).name),
         };
-        let mut with_code = named.iter().filter(has_code);
-        let first = with_code.next().or(named.first()).copied();
-        first.filter(|_| with_code.next().is_none())
-    }
-
-    /// Returns a contract and its bases in Solidity's order, which is C3 from right to left.
-    fn linearize(&mut self, id: Id, depth: usize) -> Option<Vec<Id>> {
-        if let Some(line) = self.lines.get(&id) {
-            return Some(line.clone());
-        }
-        let bases = self.contract(id).bases.iter().rev();
-        let bases = bases.map(|base| self.contract_named(base, Some(id.0), Some(id)));
-        let bases: Vec<_> = bases.collect::<Option<_>>().filter(|_| depth < DEPTH_MAX)?;
-        let lists = bases.iter().map(|base| self.linearize(*base, depth + 1));
-        let mut lists: Vec<_> = lists.collect::<Option<_>>()?;
-        lists.push(bases);
-        let mut line = vec![id];
-        while lists.iter().any(|list| !list.is_empty()) {
-            let is_free = |head: &&Id| {
-                lists
-                    .iter()
-                    .all(|list| !list.iter().skip(1).any(|id| id == *head))
-            };
-            let head = *lists.iter().filter_map(|list| list.first()).find(is_free)?;
-            for list in &mut lists {
-                list.retain(|id| *id != head);
-            }
-            line.push(head);
-        }
-        self.lines.insert(id, line.clone());
-        Some(line)
+        let id_of = |scope: NameScope<'a>| {
+            self.contracts
+                .get(scope.contract?)?
+                .iter()
+                .copied()
+                .find(|id| scope_of(*id) == scope)
+        };
+        types
+            .lineage(scope_of(id), 0)?
+            .into_iter()
+            .map(id_of)
+            .collect()
     }
 
     fn named(&self, name: &str) -> &[Declared<'a>] {

@@ -153,16 +153,10 @@ impl<'a> Parser<'a> {
             return;
         }
         let list = self.find(header.clone(), &["is"]) + 1..header.end;
-        let base = |item: Tokens| {
-            self.original(self.find(item, &["(", "layout"]) - 1)
-                .to_owned()
-        };
-        let bases = self.items(list.clone()).into_iter().map(base).collect();
         self.contract = Some(self.flow.contracts.len());
         self.flow.contracts.push(Contract {
             name: self.word(keyword + 1).to_owned(),
             is_library: self.word(keyword) == "library",
-            bases,
             getters: Vec::new(),
         });
         if self.find(list.clone(), &["("]) < list.end {

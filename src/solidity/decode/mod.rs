@@ -11,7 +11,7 @@
 mod proxy;
 #[cfg(test)]
 mod tests;
-mod text;
+pub(crate) mod text;
 
 pub use {proxy::ProxyKind, text::Narrative};
 
@@ -51,6 +51,14 @@ function safeTransferFrom(address from, address to, uint256 id)
 function setApprovalForAll(address operator, bool approved)
 function multicall(bytes[] data) returns (bytes[])
 function upgradeToAndCall(address implementation, bytes data)
+function aggregate3((address,bool,bytes)[] calls) returns ((bool,bytes)[])
+function handleOps((address,uint256,bytes,bytes,bytes32,uint256,bytes32,bytes,bytes)[] ops, address beneficiary)
+function getNonce(address sender, uint192 key) returns (uint256)
+function execute(address to, uint256 value, bytes data)
+function execTransaction(address to, uint256 value, bytes data, uint8 operation, uint256 safeTxGas, uint256 baseGas, uint256 gasPrice, address gasToken, address refundReceiver, bytes signatures) returns (bool)
+function onERC721Received(address operator, address from, uint256 id, bytes data) returns (bytes4)
+error FailedOp(uint256 opIndex, string reason)
+error FailedOpWithRevert(uint256 opIndex, string reason, bytes inner)
 event Transfer(address indexed from, address indexed to, uint256 value)
 event Transfer(address indexed from, address indexed to, uint256 indexed id)
 event TransferSingle(address indexed operator, address indexed from, address indexed to, uint256 id, uint256 value)

@@ -82,13 +82,12 @@ impl<'a> Narrative<'a> {
             let (Value::Number(digits), "uint256") = (value, param.ty.as_str()) else {
                 continue;
             };
-            let name = param.name.to_lowercase();
-            let is_amount = !["deadline", "nonce", "id"]
-                .iter()
-                .any(|other| name.ends_with(other));
             match (digits.parse(), &unit) {
                 (Ok(U256::MAX), _) => "max".clone_into(digits),
-                (Ok(number), Some(unit)) if is_amount && let Some(text) = amount(number, unit) => {
+                (Ok(number), Some(unit))
+                    if is_amount(item, param)
+                        && let Some(text) = amount(number, unit) =>
+                {
                     *digits = text;
                 }
                 _ => {}
@@ -126,16 +125,22 @@ impl<'a> Narrative<'a> {
 
     /// Returns the text of a stack trace, with names for the addresses in a custom error.
     pub fn failure(&self, trace: &StackTrace) -> String {
-        let Cause::CustomError { name, arguments } = &trace.cause else {
-            return trace.to_string();
+        let contract = trace.frames.first().and_then(|frame| frame.address);
+        trace.text_with(self.cause_text(&trace.cause, contract), None)
+    }
+
+    /// Describes a cause. A token behind a proxy has its unit at the proxy's address.
+    pub(crate) fn cause_text(&self, cause: &Cause, contract: Option<Address>) -> String {
+        let cause = match cause {
+            Cause::UnknownError(data) => self.decoder.failure(contract, data),
+            known => known.clone(),
         };
-        let arguments = self.in_units(
-            trace.frames.first().and_then(|frame| frame.address),
-            name,
-            arguments.clone(),
-        );
+        let Cause::CustomError { name, arguments } = cause else {
+            return cause.to_string();
+        };
+        let arguments = self.in_units(contract, &name, arguments);
         let shown = Notation::Labelled(&|address| self.name(address)).list(&arguments);
-        trace.text_with(format!("reverted with {name}({shown})"))
+        format!("reverted with {name}({shown})")
     }
 
     /// Names a transaction without its arguments: `Router.route`.
@@ -300,13 +305,21 @@ impl<'a> Narrative<'a> {
     }
 }
 
+/// Returns whether a parameter of a token's function or error is an amount of that token.
+pub(crate) fn is_amount(item: &str, param: &Param) -> bool {
+    let is_other = |ending: &&str| param.name.to_lowercase().ends_with(ending);
+    WITH_AMOUNTS.contains(&item)
+        && param.ty == "uint256"
+        && !["deadline", "nonce", "id"].iter().any(is_other)
+}
+
 fn is_plain(symbol: &str) -> bool {
     (1..=SYMBOL_MAX).contains(&symbol.len())
         && symbol.bytes().all(|byte| byte.is_ascii_alphanumeric())
 }
 
 /// Returns `2.5 USDX`. Without a plain symbol, the number would look like one of the smallest units.
-fn amount(number: U256, unit: &Unit) -> Option<String> {
+pub(crate) fn amount(number: U256, unit: &Unit) -> Option<String> {
     let symbol = unit.symbol.as_deref().filter(|symbol| is_plain(symbol))?;
     let text = format_units(number, unit.decimals?).ok()?;
     let (whole, fraction) = text.split_once('.').unwrap_or((&text, ""));

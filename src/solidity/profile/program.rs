@@ -5,24 +5,24 @@
 
 use crate::{
     artifacts::Compiled,
-    code_map::{CodeMap, Span, mapped},
+    code_map::{CodeMap, Span},
     coverage::runs::{is_operator, is_plain},
-    outline::Owner,
+    outline::{Owner, Source},
     syntax::{CONSTRUCTOR, tokens},
 };
+use alloy::primitives::map::HashMap;
 use std::{
     cell::RefCell,
-    collections::{HashMap, HashSet},
+    collections::{BTreeMap, HashSet},
     rc::Rc,
+    sync::Arc,
 };
 
 /// The code or init code of a known contract.
 pub(crate) struct Program<'a> {
-    contract: &'a Compiled,
+    contract: Option<&'a Compiled>,
     is_creation: bool,
     pub(crate) map: CodeMap<'a>,
-    /// The jumps into functions, and whether their target is a constant.
-    calls: HashMap<u32, bool>,
     /// The whole spans of the functions and modifiers with a name.
     functions: HashMap<&'a str, Vec<Span<'a>>>,
     /// The results of [`Self::reach`].
@@ -45,17 +45,21 @@ pub(super) struct Call<'a> {
 impl<'a> Program<'a> {
     /// Returns `None` without a source map.
     pub(crate) fn new(contract: &'a Compiled, code: &[u8], is_creation: bool) -> Option<Self> {
-        let (text, sources) = contract.source_map(is_creation)?;
-        let map = CodeMap::new(code, text, sources).built_as(Some(contract));
-        let (mut calls, mut follows_push) = (HashMap::new(), false);
-        for instruction in mapped(code, text) {
-            if instruction.jump == b'i' {
-                calls.insert(instruction.pc, follows_push);
-            }
-            follows_push = instruction.pushed.is_some();
-        }
-        let mut functions = HashMap::<&str, Vec<_>>::new();
-        for source in contract.sources() {
+        contract
+            .source_map(is_creation)
+            .map(|_| Self::of_any(Some(contract), code, is_creation))
+    }
+
+    /// Without a source map, the program has instructions but no spans.
+    pub(crate) fn of_any(contract: Option<&'a Compiled>, code: &[u8], is_creation: bool) -> Self {
+        static NO_SOURCES: BTreeMap<u32, Arc<Source>> = BTreeMap::new();
+        let (text, sources) = contract
+            .and_then(|contract| contract.source_map(is_creation))
+            .unwrap_or(("", &NO_SOURCES));
+        let map = CodeMap::new(code, text, sources).built_as(contract);
+
+        let mut functions = HashMap::<&str, Vec<_>>::default();
+        for source in contract.into_iter().flat_map(Compiled::sources) {
             for function in &source.functions {
                 functions.entry(&function.name).or_default().push(Span {
                     source,
@@ -64,15 +68,14 @@ impl<'a> Program<'a> {
                 });
             }
         }
-        Some(Self {
+        Self {
             contract,
             is_creation,
             map,
-            calls,
             functions,
             reaches: RefCell::default(),
             confirmed: RefCell::default(),
-        })
+        }
     }
 
     /// Returns the functions and modifiers with a name.
@@ -82,41 +85,47 @@ impl<'a> Program<'a> {
 
     /// Returns whether the source map marks an instruction as a jump into a function, also one of the compiler.
     pub(crate) fn is_call(&self, pc: u32) -> bool {
-        self.calls.contains_key(&pc)
+        self.map
+            .instruction(pc)
+            .is_some_and(|instruction| instruction.is_call)
     }
 
     /// Returns whether a span is in the constructor of one of the contract's bases.
     pub(crate) fn is_base_constructor(&self, span: &Span<'_>) -> bool {
         self.is_creation
             && span.function.name == CONSTRUCTOR
-            && span.contract() != Some(&self.contract.name)
+            && span.contract() != self.contract.map(|contract| &*contract.name)
     }
 
     /// Returns whether the sources confirm that a call enters the function with this span.
     pub(super) fn is_confirmed(&self, call: Call<'a>, callee: &Span<'a>) -> bool {
+        let Some(contract) = self.contract else {
+            return false;
+        };
         let mut known = self.confirmed.borrow_mut();
         *known.entry(call).or_insert_with(|| {
             let name = callee.function.name.as_str();
-            let is_direct = self.calls.get(&call.from) == Some(&true);
+            let is_direct = matches!(self.map.instructions(&(0..=call.from)), [.., push, _] if push.pushed.is_some());
             let Some(caller) = call.supplier.filter(|_| !is_direct).or(call.caller) else {
                 // The ABI of a library lacks the functions that change the state.
-                return matches!(&callee.function.owner, Owner::Library(owner) if *owner == self.contract.name);
+                return matches!(&callee.function.owner, Owner::Library(owner) if *owner == contract.name);
             };
             // No source names the function behind an operator, so only unmerged code confirms it.
             if callee.function.owner == Owner::File
-                && is_operator(self.contract, name)
-                && is_plain(self.contract, self.is_creation)
+                && is_operator(contract, name)
+                && is_plain(contract, self.is_creation)
             {
                 return true;
             }
-            let reach = self.reach(caller);
-            if !reach.contains(name) {
+            let is_mentioned = self.named(caller).iter().any(|span| span.function.mentions.contains(name));
+            if !is_mentioned && !self.reach(caller).contains(name) {
                 return false;
             }
             if is_direct && !self.map.is_from_ir {
                 let expression = self.map.span(call.from).filter(|span| !span.is_whole());
                 return expression.is_some_and(|span| tokens(span.text()).any(|(_, word)| word == name));
             }
+            let reach = self.reach(caller);
             let others = reach.iter().filter(|other| **other != name);
             let mut others = others.flat_map(|other| self.named(other));
             !others.any(|other| body(other) == body(callee))

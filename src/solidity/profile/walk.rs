@@ -11,21 +11,16 @@ use super::{
     tree::Place,
 };
 use crate::{
-    code_map::Span,
+    code_map::{Instruction, Span},
     outline::Function,
     syntax::{CONSTRUCTOR, FALLBACK, RECEIVE},
 };
-use praline_chain::evm::trace::costs::Step;
+use praline_chain::evm::trace::{
+    costs::Step,
+    operations::opcode::{DUP1, DUP16, JUMP, JUMPDEST, JUMPI, OPCODE_INFO, REVERT, SWAP1, SWAP16},
+};
 use std::{ptr, slice};
 
-const JUMP: u8 = 0x56;
-const JUMPI: u8 = 0x57;
-const JUMPDEST: u8 = 0x5b;
-const DUP1: u8 = 0x80;
-const DUP16: u8 = 0x8f;
-const SWAP1: u8 = 0x90;
-const SWAP16: u8 = 0x9f;
-const REVERT: u8 = 0xfd;
 /// The EVM's stack has no room for more return addresses.
 const ACTIVE_MAX: usize = 1024;
 
@@ -117,11 +112,24 @@ impl<'p, 'a> Walk<'p, 'a> {
 
     /// Returns the place of the frame's next instruction.
     pub(crate) fn advance(&mut self, step: &Step, tree: &mut dyn Functions<'a>) -> Place {
-        let (program, pc) = (self.program, step.position.pc);
-        let span = program.map.span(pc);
+        if let Some(instruction) = self.program.map.instruction(step.position.pc) {
+            self.advance_to(instruction, step.position.jumps, tree);
+        }
+        self.top.place()
+    }
+
+    /// Follows the next instruction, which runs after this number of jumps.
+    pub(crate) fn advance_to(
+        &mut self,
+        step: &'p Instruction<'a>,
+        jumps: usize,
+        tree: &mut dyn Functions<'a>,
+    ) {
+        let (program, pc) = (self.program, step.pc);
+        let span = step.span.as_ref();
         self.steps += 1;
-        if self.stretch.0 != step.position.jumps {
-            self.stretch = (step.position.jumps, span.map(|span| span.function));
+        if self.stretch.0 != jumps {
+            self.stretch = (jumps, span.map(|span| span.function));
         }
         match self.jump.take() {
             Some((from, target)) if program.is_call(from) => {
@@ -149,7 +157,6 @@ impl<'p, 'a> Walk<'p, 'a> {
             self.follow_modifiers(span, pc, tree);
         }
         self.execute(step);
-        self.top.place()
     }
 
     /// Begins a function, unless its name is in doubt.
@@ -245,14 +252,14 @@ impl<'p, 'a> Walk<'p, 'a> {
     }
 
     /// Applies an instruction to the origins of the stack's words.
-    fn execute(&mut self, step: &Step) {
+    fn execute(&mut self, step: &Instruction<'_>) {
         let new = Origin {
             step: self.steps,
             name: self.top.name,
         };
         let (height, stack) = (self.stack.len(), &mut self.stack);
         match step.opcode {
-            JUMP => self.jump = stack.pop().map(|target| (step.position.pc, target)),
+            JUMP => self.jump = stack.pop().map(|target| (step.pc, target)),
             DUP1..=DUP16 => {
                 let index = height.checked_sub(usize::from(step.opcode - DUP1) + 1);
                 stack.push(index.map_or(new, |index| stack[index]));
@@ -262,7 +269,10 @@ impl<'p, 'a> Walk<'p, 'a> {
                     stack.swap(index, height - 1);
                 }
             }
-            _ => stack.resize(height.saturating_add_signed(step.growth.into()), new),
+            opcode => {
+                let growth = OPCODE_INFO[usize::from(opcode)].map_or(0, |info| info.io_diff());
+                stack.resize(height.saturating_add_signed(growth.into()), new);
+            }
         }
     }
 }

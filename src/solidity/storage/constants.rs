@@ -52,14 +52,36 @@ fn part<'a>(
 ) -> Option<U256> {
     *room = room.checked_sub(1)?;
     let mut value = |words: &[&'a str]| part(names, words, scope, room);
-    let levels: [&[&str]; 3] = [&["&"], &["+", "-"], &["*"]];
-    if let Some(sign) = levels.iter().find_map(|signs| last_outer(words, signs)) {
-        let (left, right) = (value(&words[..sign])?, value(&words[sign + 1..])?);
-        return match words[sign] {
-            "&" => Some(left & right),
-            "+" => left.checked_add(right),
-            "-" => left.checked_sub(right),
-            _ => left.checked_mul(right),
+    // The words have one character of an operator each.
+    let joined = |at: usize| at > 0 && words[at - 1] == words[at];
+    let levels: [&[&str]; 3] = [&["&"], &["<", ">"], &["+", "-"]];
+    let product = || {
+        let mut sign = last_outer(words, &["*", "/"])?;
+        while joined(sign)
+            && let Some(earlier) = last_outer(&words[..sign - 1], &["*", "/"])
+        {
+            sign = earlier;
+        }
+        Some(sign)
+    };
+    if let Some(sign) = levels
+        .iter()
+        .find_map(|signs| last_outer(words, signs))
+        .or_else(product)
+    {
+        let left = value(&words[..sign - usize::from(joined(sign))])?;
+        let right = value(&words[sign + 1..])?;
+        return match (words[sign], joined(sign)) {
+            ("&", false) => Some(left & right),
+            ("+", false) => left.checked_add(right),
+            ("-", false) => left.checked_sub(right),
+            ("*", false) => left.checked_mul(right),
+            ("*", true) => left.checked_pow(right),
+            // Solidity keeps the fraction of two literals, and drops that of typed constants.
+            ("/", false) if left.checked_rem(right)?.is_zero() => Some(left / right),
+            ("<", true) => left.checked_shl(right.try_into().ok()?),
+            (">", true) => Some(left >> right),
+            _ => None,
         };
     }
     let text = |word: &'a str| {

@@ -13,9 +13,8 @@ use crate::{
 use alloy::primitives::U256;
 use serde::Deserialize as _;
 use serde_json::Value;
-use std::{collections::HashMap, ptr};
 
-/// The limit on the nesting of types and of bases.
+/// The limit on the nesting of types.
 const DEPTH_MAX: usize = 32;
 const WORD: U256 = U256::from_limbs([32, 0, 0, 0]);
 
@@ -25,7 +24,6 @@ pub(super) type Field<'a> = (Vec<&'a str>, NameScope<'a>);
 pub(super) struct Builder<'n, 'a> {
     pub(super) names: &'n NamedTypes<'a>,
     pub(super) layout: Layout,
-    lineages: HashMap<(*const Source, Option<&'a str>), Option<Vec<NameScope<'a>>>>,
 }
 
 impl Layout {
@@ -47,14 +45,13 @@ impl Layout {
         let mut builder = Builder {
             names: &names,
             layout,
-            lineages: HashMap::new(),
         };
         builder.describe_compiled_types();
         let contract = own.map(|source| NameScope {
             source,
             contract: Some(name),
         });
-        let lineage = contract.and_then(|contract| builder.lineage(contract, 0));
+        let lineage = contract.and_then(|contract| names.lineage(contract, 0));
         let declared = declared.or_else(|| builder.variables(lineage.as_deref()?));
         builder.layout.is_complete &= declared.is_some();
         builder.layout.storage = declared.unwrap_or_default();
@@ -111,76 +108,8 @@ impl<'n, 'a> Builder<'n, 'a> {
         self.layout.likely_keys.dedup();
     }
 
-    /// Returns the words of a contract's header that follow `keyword`, up to `other`.
-    fn clause(&self, contract: NameScope<'a>, keyword: &str, other: &str) -> Option<&'n [&'a str]> {
-        let header = self
-            .names
-            .named(contract.contract?)
-            .find_map(|declared| match declared {
-                (scope, Definition::Contract(header)) if ptr::eq(scope.source, contract.source) => {
-                    Some(header)
-                }
-                _ => None,
-            })?;
-        let rest = header
-            .split(|word| *word == keyword)
-            .nth(1)
-            .unwrap_or_default();
-        rest.split(|word| *word == other).next()
-    }
-
-    /// Returns a contract with its bases, the most derived first, unless a base is unknown.
-    fn lineage(&mut self, contract: NameScope<'a>, depth: usize) -> Option<Vec<NameScope<'a>>> {
-        let key = (ptr::from_ref(contract.source), contract.contract);
-        if let Some(known) = self.lineages.get(&key) {
-            return known.clone();
-        }
-        self.lineages.insert(key, None);
-        let bases = self
-            .clause(contract, "is", "layout")
-            .filter(|_| depth < DEPTH_MAX)?;
-        let mut lists = Vec::new();
-        for path in bases
-            .rsplit(|word| *word == ",")
-            .filter(|path| !path.is_empty())
-        {
-            let path = path.strip_suffix(&["("]).unwrap_or(path);
-            let (name, (file, _)) = self.names.find(
-                path,
-                NameScope {
-                    contract: None,
-                    ..contract
-                },
-            )?;
-            lists.push(self.lineage(
-                NameScope {
-                    contract: Some(name),
-                    ..*file
-                },
-                depth + 1,
-            )?);
-        }
-        lists.push(lists.iter().map(|list| list[0]).collect());
-        // This is the merge of C3 linearization.
-        let mut lineage = vec![contract];
-        while lists.iter().any(|list| !list.is_empty()) {
-            let is_next = |head: &&NameScope<'a>| {
-                lists
-                    .iter()
-                    .all(|list| list.iter().skip(1).all(|later| later != *head))
-            };
-            let next = *lists.iter().filter_map(|list| list.first()).find(is_next)?;
-            lineage.push(next);
-            for list in &mut lists {
-                list.retain(|other| *other != next);
-            }
-        }
-        self.lineages.insert(key, Some(lineage.clone()));
-        Some(lineage)
-    }
-
     fn variables(&mut self, lineage: &[NameScope<'a>]) -> Option<Vec<Variable>> {
-        let root = match self.clause(lineage[0], "at", "is")? {
+        let root = match self.names.clause(lineage[0], "at", "is")? {
             [] => U256::ZERO,
             words => evaluate(self.names, words, lineage[0])?,
         };

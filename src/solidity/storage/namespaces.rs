@@ -1,5 +1,5 @@
-//! Adds the members of ERC-7201 namespaces to a layout. A comment declares a namespace, but only
-//! the assembly that points its struct to a slot decides where it is.
+//! Adds the members of ERC-7201 namespaces and of diamond storage to a layout. A comment may declare
+//! a namespace, but only the assembly that points its struct to a slot decides where it is.
 
 use super::{
     constants::{evaluate, namespace_slot},
@@ -17,7 +17,10 @@ const TAG: &str = "@custom:storage-location";
 impl<'a> Builder<'_, 'a> {
     pub(super) fn add_namespaces(&mut self, lineage: Option<&[NameScope<'a>]>) {
         let names = self.names;
-        for source in names.sources().filter(|source| source.text.contains(TAG)) {
+        for source in names
+            .sources()
+            .filter(|source| source.text.contains(TAG) || source.text.contains(".slot"))
+        {
             let all: Vec<_> = tokens(&source.text).collect();
             for (index, pair) in all.windows(2).enumerate() {
                 let [(start, "struct"), (_, name)] = *pair else {
@@ -32,11 +35,10 @@ impl<'a> Builder<'_, 'a> {
                     }
                     _ => false,
                 });
-                if let Some(id) = namespace_id(comments)
-                    && let Some((scope, Definition::Struct(fields))) = declared
+                if let Some((scope, Definition::Struct(fields))) = declared
                     && lineage.is_none_or(|lineage| lineage.contains(scope) || is_shared(*scope))
                 {
-                    self.add_namespace(name, id, *scope, fields);
+                    self.add_namespace(name, namespace_id(comments), *scope, fields);
                 }
             }
         }
@@ -45,11 +47,17 @@ impl<'a> Builder<'_, 'a> {
     fn add_namespace(
         &mut self,
         name: &str,
-        id: &str,
+        id: Option<&str>,
         scope: NameScope<'a>,
         fields: &[Vec<&'a str>],
     ) {
-        let (annotated, used) = (namespace_slot(id), slot_in_code(self.names, name, scope));
+        let used = slot_in_code(self.names, name, scope);
+        // A struct at a small slot is another view of the declared variables.
+        let is_apart = |slot: &U256| slot.bit_len() > 64 || self.layout.storage.is_empty();
+        let Some(annotated) = id.map(namespace_slot).or(used.filter(is_apart)) else {
+            return;
+        };
+
         self.layout.warnings.extend(match used {
             None => Some(format!(
                 "The values of {name} may be wrong: Praline could not confirm that the code uses \

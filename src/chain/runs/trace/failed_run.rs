@@ -1,6 +1,7 @@
 //! Records the execution path that led to the failure of a transaction or a call, by executing it again.
 //!
 //! Of a frame's inner calls only the last one is kept, because a failure that travels up the stack comes from there.
+//! A run that records values also keeps the last few failures that a caller has caught.
 
 use super::{
     super::{
@@ -11,7 +12,7 @@ use super::{
         },
         database::StateDatabase,
     },
-    TraceError, TracedBlock, TracedCall,
+    TraceError, TracedBlock, TracedCall, batches,
     jumps::{Way, stretches},
     limits::{LimitedInspector, RecordedSize, TraceLimits},
     operations::Operations,
@@ -25,14 +26,34 @@ use revm::{
     bytecode::opcode::EXTCODESIZE,
     context::{ContextTr, JournalTr, result::HaltReason},
     interpreter::{
-        CallInputs, CallOutcome, CreateInputs, CreateOutcome, Interpreter, InterpreterResult,
-        SuccessOrHalt, interpreter_types::Jumps as _,
+        CallInputs, CallOutcome, CreateInputs, CreateOutcome, InstructionResult, Interpreter,
+        InterpreterResult, SuccessOrHalt, interpreter_types::Jumps as _,
     },
     state::EvmState,
 };
-use std::ops::RangeInclusive;
+use std::ops::{Range, RangeInclusive};
 
 pub use super::jumps::Position;
+
+/// The limits on the caught failures of a run, and on their size. `docs/limits.md` states both.
+const CAUGHT_MAX: usize = 16;
+const CAUGHT_BYTES_MAX: usize = 16 << 20;
+
+/// How a frame was called.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default)]
+pub struct Invocation {
+    /// The numbers of the frame and of all inside it, in the order in which they began.
+    pub numbers: Range<usize>,
+    /// The number of its caller, and the index of the caller's operation that began it.
+    pub caller: Option<(usize, usize)>,
+    /// The gas that it got.
+    pub gas: u64,
+    /// Its caller with the caller's balance, if that was less than the ether to send.
+    pub short_balance: Option<(Address, U256)>,
+    /// Whether it is one of the calls of [a batch](batches).
+    pub is_item: bool,
+}
 
 /// A call or a creation that has ended.
 #[derive(Clone, Debug, Default)]
@@ -60,6 +81,11 @@ pub struct Frame {
     /// What it has computed, if it has failed and the run records [values](Detail::Values).
     #[doc(hidden)]
     pub operations: Option<Box<Operations>>,
+    #[doc(hidden)]
+    pub invocation: Invocation,
+    /// In the outermost frame, the failed frames that no chain of `last_call` leads to.
+    #[doc(hidden)]
+    pub caught: Vec<Frame>,
     /// A frame that succeeded keeps no jumps.
     way: Way,
     last_step: LastStep,
@@ -72,7 +98,8 @@ pub enum Detail {
     /// Its path, which a stack trace needs.
     #[default]
     Path,
-    /// Also its operations, which explain a failed check.
+    /// Also its operations, which explain a failed check. A successful batch whose items have
+    /// failed then counts as a failure, too.
     Values,
 }
 
@@ -129,6 +156,9 @@ struct Recorder {
     /// The operand of a running `EXTCODESIZE`.
     measured: Option<Address>,
     bytes: usize,
+    frames: usize,
+    /// The caught failures with their sizes.
+    caught: Vec<(Frame, usize)>,
     detail: Detail,
 }
 
@@ -140,7 +170,35 @@ impl Recorder {
         }
     }
 
-    fn enter(&mut self, frame: Frame) {
+    /// Keeps a frame that is no longer a last call, if it has failed. Items have precedence.
+    fn catch(&mut self, last_call: Option<(Position, Box<Frame>)>) {
+        let Some((_, frame)) = last_call
+            .filter(|(_, frame)| self.detail == Detail::Values && frame.end != End::Success)
+        else {
+            return;
+        };
+        let chain = std::iter::successors(Some(&frame), |frame| Some(&frame.last_call.as_ref()?.1));
+        let bytes = frame.bytes()
+            + chain
+                .filter_map(|frame| Some(frame.operations.as_ref()?.bytes()))
+                .sum::<usize>();
+        self.caught.push((*frame, bytes));
+
+        while self.caught.len() > CAUGHT_MAX
+            || self.caught.iter().map(|(_, bytes)| bytes).sum::<usize>() > CAUGHT_BYTES_MAX
+        {
+            let other = self
+                .caught
+                .iter()
+                .position(|(frame, _)| !frame.invocation.is_item);
+            self.caught.remove(other.unwrap_or(0));
+        }
+    }
+
+    fn enter(&mut self, mut frame: Frame, gas: u64) {
+        frame.invocation.numbers.start = self.frames;
+        frame.invocation.gas = gas;
+        self.frames += 1;
         self.bytes += frame.bytes();
         self.open.push(frame);
     }
@@ -154,7 +212,8 @@ impl Recorder {
         frame.output = result.output.clone();
         frame.end = match SuccessOrHalt::<HaltReason>::from(result.result) {
             SuccessOrHalt::Success(_) => {
-                (frame.way, frame.last_call, frame.operations) = (Way::default(), None, None);
+                self.catch(frame.last_call.take());
+                (frame.way, frame.operations) = (Way::default(), None);
                 End::Success
             }
             SuccessOrHalt::Halt(reason) => End::Halt(halt_message(&reason, frame.last_step)),
@@ -163,20 +222,41 @@ impl Recorder {
         if let Some(code) = unmocked {
             frame = frame.unmocked(code);
         }
+        frame.invocation.numbers.end = self.frames;
         self.bytes += frame.bytes();
         let Some(caller) = self.open.last_mut() else {
             self.root = Some(frame);
             return;
         };
-        if let (Some(operations), Some(to)) = (&mut caller.operations, frame.address) {
-            operations.add_call(to, &frame.input, &frame.output);
+
+        if let Some(operations) = &mut caller.operations {
+            frame.invocation.caller =
+                Some(caller.invocation.numbers.start).zip(operations.list.len().checked_sub(1));
+            frame.invocation.is_item =
+                frame.end != End::Success && batches::is_item(&frame.input, &caller.input);
+            if let Some(to) = frame.address {
+                operations.add_call(to, &frame.input, &frame.output);
+            }
         }
         let earlier = caller.last_call.replace((caller.position, Box::new(frame)));
-        self.bytes -= earlier.map_or(0, |(_, frame)| frame.bytes());
+        self.bytes -= earlier.as_ref().map_or(0, |(_, frame)| frame.bytes());
+        self.catch(earlier);
     }
 
     fn into_failure(self) -> Option<Frame> {
-        self.root.filter(|root| root.end != End::Success)
+        let mut root = self.root?;
+        root.caught = self.caught.into_iter().map(|(frame, _)| frame).collect();
+        (root.end != End::Success || root.caught.iter().any(|frame| frame.invocation.is_item))
+            .then_some(root)
+    }
+
+    fn note_balance(&mut self, result: &InterpreterResult, payer: Address, state: &EvmState) {
+        if let (InstructionResult::OutOfFunds, Some(frame)) = (result.result, self.open.last_mut())
+        {
+            frame.invocation.short_balance = state
+                .get(&payer)
+                .map(|account| (payer, account.info.balance));
+        }
     }
 }
 
@@ -221,16 +301,24 @@ impl<C: ContextTr<Journal: JournalTr<State = EvmState>>> Inspector<C> for Record
     }
 
     fn call(&mut self, context: &mut C, inputs: &mut CallInputs) -> Option<CallOutcome> {
-        self.enter(Frame {
-            address: Some(inputs.bytecode_address),
-            input: inputs.input.bytes(context),
-            value: inputs.value.get(),
-            ..Frame::default()
-        });
+        self.enter(
+            Frame {
+                address: Some(inputs.bytecode_address),
+                input: inputs.input.bytes(context),
+                value: inputs.value.get(),
+                ..Frame::default()
+            },
+            inputs.gas_limit,
+        );
         None
     }
 
-    fn call_end(&mut self, context: &mut C, _: &CallInputs, outcome: &mut CallOutcome) {
+    fn call_end(&mut self, context: &mut C, inputs: &CallInputs, outcome: &mut CallOutcome) {
+        self.note_balance(
+            &outcome.result,
+            inputs.caller,
+            context.journal_ref().evm_state(),
+        );
         let failed = self.open.last().filter(|_| !outcome.result.is_ok());
         let holder = failed.and_then(|frame| holder_behind(&frame.code));
         let unmocked = holder.map(|holder| code_at(context.db_mut(), holder).unwrap_or_default());
@@ -238,14 +326,22 @@ impl<C: ContextTr<Journal: JournalTr<State = EvmState>>> Inspector<C> for Record
     }
 
     fn create(&mut self, _: &mut C, inputs: &mut CreateInputs) -> Option<CreateOutcome> {
-        self.enter(Frame {
-            value: inputs.value(),
-            ..Frame::default()
-        });
+        self.enter(
+            Frame {
+                value: inputs.value(),
+                ..Frame::default()
+            },
+            inputs.gas_limit(),
+        );
         None
     }
 
-    fn create_end(&mut self, _: &mut C, _: &CreateInputs, outcome: &mut CreateOutcome) {
+    fn create_end(&mut self, context: &mut C, inputs: &CreateInputs, outcome: &mut CreateOutcome) {
+        self.note_balance(
+            &outcome.result,
+            inputs.caller(),
+            context.journal_ref().evm_state(),
+        );
         self.leave(&outcome.result, None);
     }
 }

@@ -25,6 +25,8 @@
 //! *Invariant.* All functions here are pure: the same block and options give the same text. The caller provides the
 //! clock as a [`Stopwatch`].
 
+#[doc(hidden)]
+pub mod batches;
 mod calls;
 pub mod console;
 pub mod costs;

@@ -26,7 +26,7 @@ const CALLS_MAX: usize = 64;
 const CALL_BYTES_MAX: usize = 8 << 10;
 /// The limits on the hashed inputs of a frame, and on the size of each.
 const PREIMAGES_MAX: usize = 10_000;
-const PREIMAGE_BYTES_MAX: usize = 160;
+const PREIMAGE_BYTES_MAX: usize = 320;
 
 /// An instruction that does more than arrange the stack. `PUSH0` stands for any constant operand.
 #[derive(Clone, Copy, Debug)]
@@ -83,6 +83,13 @@ impl Operations {
             limit: OPERATIONS_MAX / depth.max(1),
             ..Self::default()
         }
+    }
+
+    /// Returns an upper estimate of their memory.
+    pub(super) fn bytes(&self) -> usize {
+        size_of_val(&self.list[..])
+            + self.preimages.len() * PREIMAGE_BYTES_MAX
+            + self.calls.len() * CALL_BYTES_MAX
     }
 
     /// Returns the value of an operation's operand.
@@ -196,7 +203,7 @@ impl Operations {
                 .and_then(|account| account.storage.get(&first));
             self.list[last.operands[1] as usize].result =
                 slot.map_or(last.result, |slot| slot.original_value);
-        } else if let length @ 32..=PREIMAGE_BYTES_MAX = second.saturating_to() {
+        } else if let length @ 1..=PREIMAGE_BYTES_MAX = second.saturating_to() {
             // The latest keys matter most.
             if self.preimages.len() == PREIMAGES_MAX {
                 self.preimages.clear();

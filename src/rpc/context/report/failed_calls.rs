@@ -2,8 +2,8 @@
 
 use super::kept_failures::{FailedCall, FailureId};
 use crate::protocol::format::{Json, List};
+use alloy::primitives::map::DefaultHashBuilder;
 use parking_lot::Mutex;
-use praline_solidity::StackTrace;
 use std::collections::VecDeque;
 
 /// The maximum number of stored calls.
@@ -11,12 +11,38 @@ const CALLS_MAX: usize = 50;
 /// The maximum size of a call's stored input, in bytes.
 const INPUT_MAX: usize = 4_096;
 
-/// The calls as JSON, the newest first.
-#[derive(Debug, Default)]
-pub(crate) struct RecentFailures(Mutex<VecDeque<Vec<u8>>>);
+#[derive(derive_more::Debug, Default)]
+pub(crate) struct RecentFailures {
+    /// The newest first.
+    calls: Mutex<VecDeque<Listed>>,
+    #[debug(skip)]
+    hasher: DefaultHashBuilder,
+}
+
+#[derive(Debug)]
+struct Listed {
+    fingerprint: u64,
+    id: Option<FailureId>,
+    count: u64,
+    json: Vec<u8>,
+}
 
 impl RecentFailures {
-    pub(crate) fn add(&self, id: Option<FailureId>, call: &FailedCall, trace: &StackTrace) {
+    /// Lists a failure in place of an equal one. `keep` gets that one's id, and returns the new id.
+    pub(crate) fn add(
+        &self,
+        call: &FailedCall,
+        keep: impl FnOnce(Option<FailureId>) -> Option<FailureId>,
+    ) -> Option<FailureId> {
+        let fingerprint = call.fingerprint(&self.hasher);
+        let mut calls = self.calls.lock();
+        let earlier = calls
+            .iter()
+            .position(|listed| listed.fingerprint == fingerprint);
+        let earlier = earlier.and_then(|index| calls.remove(index));
+        let id = keep(earlier.as_ref().and_then(|earlier| earlier.id));
+        let count = earlier.map_or(1, |earlier| earlier.count + 1);
+
         let request = &call.call.request;
         let (to, input) = (
             request.to.and_then(|to| to.to().copied()),
@@ -27,6 +53,7 @@ impl RecentFailures {
                 o.text("id", &id.to_string());
             }
             o.text("method", call.method);
+            o.number("count", count);
             o.number("time", call.at_ms);
             for (key, address) in [("from", request.from), ("to", to)] {
                 if let Some(address) = address {
@@ -35,20 +62,25 @@ impl RecentFailures {
             }
             o.data("input", &input[..input.len().min(INPUT_MAX)]);
             o.quantity("value", request.value.unwrap_or_default());
-            o.text("message", &trace.message());
-            o.text("text", &trace.to_string());
+            o.text("message", &call.trace.message());
+            o.text("text", &call.trace.to_string());
         });
-        let mut calls = self.0.lock();
-        calls.push_front(json.into_bytes());
+        calls.push_front(Listed {
+            fingerprint,
+            id,
+            count,
+            json: json.into_bytes(),
+        });
         calls.truncate(CALLS_MAX);
+        id
     }
 
     pub(crate) fn json(&self) -> Json {
-        let calls = self.0.lock();
+        let calls = self.calls.lock();
         Json::build(|out| {
             List::write(out, |list| {
                 for call in calls.iter() {
-                    list.next().extend_from_slice(call);
+                    list.next().extend_from_slice(&call.json);
                 }
             });
         })

@@ -20,12 +20,13 @@ use praline_chain::{
     state::{AccountInfo, Bytecode, StateError, StateRead},
     view::View,
 };
-use praline_solidity::check::Check;
+use praline_solidity::{Cause, StackTrace};
 use praline_types::memory::cache_bytes;
 use std::{
     cell::RefCell,
     collections::VecDeque,
     fmt,
+    hash::BuildHasher,
     sync::{Arc, Weak},
 };
 
@@ -212,7 +213,7 @@ pub(crate) struct FailedCall {
     /// The history of its chain or branch.
     pub(crate) archive: Weak<Archive>,
     /// Its values as they were printed, whose writers a revert may have removed since.
-    pub(crate) check: Option<Check>,
+    pub(crate) trace: Arc<StackTrace>,
 }
 
 impl FailedCall {
@@ -221,6 +222,33 @@ impl FailedCall {
         let (version, head) = self.context.versions?;
         let is_same = self.archive.ptr_eq(&Arc::downgrade(archive));
         (is_same && !archive.is_reverted_since(head)).then_some(version)
+    }
+
+    /// Returns a number that is equal for the repetitions of a request that fails on equal storage.
+    pub(super) fn fingerprint(&self, hasher: &impl BuildHasher) -> u64 {
+        let request = &self.call.request;
+        let overrides = (self.call.state.is_some() || self.call.block.is_some())
+            .then(|| format!("{:?}", self.call));
+        let asked = hasher.hash_one((
+            self.method,
+            request.from,
+            request.to,
+            request.value,
+            request.gas,
+            request.input.input(),
+            overrides,
+        ));
+        let reads = &self.context.reads;
+        let slots = reads.slots.iter().map(|slot| hasher.hash_one(slot));
+        let codes = reads.codes.keys().map(|code| hasher.hash_one(code));
+        // The arguments of an error may contain the time.
+        let error = match &self.trace.cause {
+            Cause::CustomError { name, .. } => name.as_bytes(),
+            _ => &self.trace.data,
+        };
+        slots
+            .chain(codes)
+            .fold(asked ^ hasher.hash_one(error), u64::wrapping_add)
     }
 
     fn bytes(&self) -> usize {
@@ -233,7 +261,7 @@ impl FailedCall {
             reads.accounts.len() + reads.slots.len() + reads.block_hashes.len() + 2 * overridden;
         FAILURE_BYTES
             + asked
-            + self.check.as_ref().map_or(0, Check::bytes)
+            + self.trace.bytes()
             + entries * ENTRY_BYTES
             + reads.codes.values().map(Bytecode::len).sum::<usize>()
     }
@@ -265,6 +293,14 @@ impl KeptFailures {
             queue.bytes -= bytes;
         }
         true
+    }
+
+    pub(crate) fn remove(&self, id: FailureId) {
+        let mut queue = self.0.lock();
+        let index = queue.failures.iter().rposition(|(kept, ..)| *kept == id);
+        if let Some((_, bytes, _)) = index.and_then(|index| queue.failures.remove(index)) {
+            queue.bytes -= bytes;
+        }
     }
 
     /// Returns a failure, if the caller's token reaches its chain.

@@ -10,11 +10,14 @@ use crate::{
         call::{CHAIN_PREFIX, Call},
         contracts::Lookup,
         execution::with_context,
-        failures::reason_in,
+        failures::{may_have_failure, reason_in},
         traces::{Deadline, with_block},
         writers::{Start, Writers},
     },
-    protocol::{error::RpcError, limits::CallGas},
+    protocol::{
+        error::RpcError,
+        limits::{CallGas, Group},
+    },
 };
 use alloy::{
     consensus::Transaction as _,
@@ -24,7 +27,7 @@ use praline_chain::{
     block::BlockRecord,
     cancel::NEVER_CANCELLED,
     evm::trace::{
-        TraceLimits, TracedCall,
+        TraceLimits, TraceMemory, TracedCall,
         console::transaction_lines,
         failed_run::{self, Detail},
         rehearsal::gets_further_under,
@@ -84,7 +87,7 @@ pub struct TransactionReport {
     pub console: Vec<String>,
     /// Why it failed, with anvil's text.
     pub reason: Option<String>,
-    /// The lines that take the place of anvil's `Error:` line, if a known contract failed.
+    /// The lines that take the place of anvil's `Error:` line, or that explain failed items.
     pub failure: Option<String>,
 }
 
@@ -229,11 +232,16 @@ fn describe(
     let (view, contracts) = (local_view(context), &context.node.contracts);
     let (host, node_limits) = (Arc::clone(&context.node.host), &context.node.limits);
     let stopwatch = Deadline::new(host, node_limits, None, NEVER_CANCELLED.clone());
+    // Each report continues the replay of the one before it. Printing evicts no client's replay.
+    let budget = context.node.workers.quota(Group::Local).traces.clone();
+    let memory = TraceMemory::new(budget).sharing(Arc::default(), Arc::downgrade(view.archive()));
     let limits = TraceLimits {
         bytes: node_limits.response_bytes,
         stopwatch: &stopwatch,
-        memory: None,
+        memory: Some(&memory).filter(|_| block.transactions.len() > 1),
     };
+    limits.keep_replay(view.chain(), block);
+
     let (has_details, may_know) = (context.printer.is_narrated(), contracts.may_know());
     let mut reports = vec![TransactionReport::default(); block.transactions.len()];
     // The first lookup may read many files, and a revert may remove the state meanwhile. So the runs come before it.
@@ -254,13 +262,15 @@ fn describe(
             });
             report.console = lines.unwrap_or_default();
         }
-        if block.receipts[index].receipt.status() || failures == FAILURES_MAX {
+        if !may_have_failure(block, index) || failures == FAILURES_MAX {
             continue;
         }
         failures += 1;
-        report.reason = reason_in(&view, block, index, limits).ok().flatten();
-        warn_of_new_prices(&view, block, index, limits);
-        if has_details && may_know {
+        if !block.receipts[index].receipt.status() {
+            report.reason = reason_in(&view, block, index, limits).ok().flatten();
+            warn_of_new_prices(&view, block, index, limits);
+        }
+        if has_details {
             let frame = with_block(&view, block, |block| {
                 Ok(failed_run::of_transaction_with(
                     Detail::Values,
@@ -274,9 +284,7 @@ fn describe(
                 let link = debug_link(context, format_args!("tx/{}", mined.hash()));
                 let text = names_in(context, &view, &project, Some(block.hash), |names| {
                     let trace = writers.explain(&frame, &project, names);
-                    let text =
-                        failure_text(&trace, names.failure(&trace), report.reason.as_deref());
-                    Ok(text + &trace.check_text() + &link)
+                    Ok(failure_text(&trace, report.reason.as_deref()) + &link)
                 });
                 text.ok()
             });
@@ -322,7 +330,8 @@ pub(crate) async fn explanation(
         call.printer().print_stack_trace(trace, &link);
         return None;
     }
-    let (named, trace) = (call.clone(), trace.clone());
+    let named = call.clone();
+    let text = trace.explanation();
     let lines = call.run(move || {
         let request = &traced.request;
         let to = request.to.and_then(|to| to.to().copied());
@@ -330,11 +339,7 @@ pub(crate) async fn explanation(
         let from = request.from.filter(|from| !from.is_zero());
         with_names(&named, None, |names| {
             let headline = names.headline(from, to, input, request.value.unwrap_or_default());
-            Ok(format!(
-                "{headline}\n    {}{}{link}",
-                names.failure(&trace),
-                trace.check_text()
-            ))
+            Ok(format!("{headline}\n    {text}{link}"))
         })
     });
     lines.await.ok()
@@ -360,7 +365,8 @@ pub(crate) fn debug_link(context: &Context, page: std::fmt::Arguments<'_>) -> St
 }
 
 /// Joins anvil's reason and the text of a stack trace, so that the cause appears once.
-fn failure_text(trace: &StackTrace, text: String, reason: Option<&str>) -> String {
+fn failure_text(trace: &StackTrace, reason: Option<&str>) -> String {
+    let text = trace.explanation();
     // A line break would look like the next frame.
     let reason = reason.map(|reason| reason.replace(['\n', '\r'], " "));
     match (&trace.cause, reason) {
@@ -368,8 +374,7 @@ fn failure_text(trace: &StackTrace, text: String, reason: Option<&str>) -> Strin
         (
             Cause::Reason(_) | Cause::Panic(_) | Cause::NoReason | Cause::UnknownError(_),
             Some(reason),
-        ) => {
-            let frames = text.strip_prefix(&trace.message()).unwrap_or_default();
+        ) if let Some(frames) = text.strip_prefix(&trace.message()) => {
             format!("reverted with: {reason}{frames}")
         }
         (_, Some(reason)) => format!("reverted with: {reason}\n    {text}"),

@@ -132,7 +132,7 @@ impl ExecutionPrinter {
     /// Prints a Solidity stack trace.
     pub(crate) fn print_stack_trace(&self, trace: &StackTrace, link: &str) {
         if let Some(Print(print)) = &self.stack_traces {
-            print(&format!("{trace}{}{link}\n", trace.check_text()));
+            print(&format!("{}{link}\n", trace.explanation()));
         }
     }
 

@@ -53,8 +53,7 @@ pub(crate) fn sent(context: &Arc<Context>, hash: B256) {
         let printing = print_console(Arc::clone(context), hash);
         context.node.host.spawn(Box::pin(printing));
     }
-    let is_explained = || printer.stack_traces.is_some() && context.node.contracts.may_know();
-    if is_separate && is_explained() && printer.failed.sent(hash) {
+    if is_separate && printer.stack_traces.is_some() && printer.failed.sent(hash) {
         let printing = print_stack_trace(Arc::clone(context), hash);
         context.node.host.spawn(Box::pin(printing));
     }

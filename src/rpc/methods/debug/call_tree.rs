@@ -7,6 +7,7 @@ use crate::{
     context::{
         call::{Call, RpcResult, is_pending},
         execution::{at, call_gas},
+        failures::may_have_failure,
         report::kept_failures::{FailedCall, FailureId},
         traces::{find_transaction, run_traced, with_block},
         writers::{Start, Writers, version_at},
@@ -36,7 +37,7 @@ use praline_chain::{
     },
     view::View,
 };
-use praline_solidity::{Decoder, Narrative, Project, StackTrace, call_tree::call_tree};
+use praline_solidity::{Cause, Decoder, Narrative, Project, StackTrace, call_tree::call_tree};
 use std::sync::Arc;
 
 /// The choice keeps the tree's code out of the node for tabs. An early return would not, because
@@ -157,7 +158,7 @@ async fn of_transaction(call: Call, hash: B256) -> RpcResult {
             return Err(RpcError::server(NOT_OF_FORK));
         }
         let (record, index) = find_transaction(view, hash, limits)?;
-        let has_failed = !record.receipts[index].receipt.status();
+        let has_failed = may_have_failure(&record, index);
         let (recorded, failure) = with_block(view, &record, |block| {
             let failure = has_failed
                 .then(|| failed_run::of_transaction_with(Detail::Values, block, index, limits));
@@ -252,11 +253,11 @@ fn with_stack_trace(
             &frame,
             project,
         );
-        if let Some(printed) = kept
-            .and_then(|kept| kept.check.clone())
-            .filter(|_| version.is_none())
+        if let Some(printed) =
+            kept.filter(|kept| version.is_none() && kept.trace.named_cause.is_some())
         {
-            trace.check = Some(printed);
+            trace.check.clone_from(&printed.trace.check);
+            trace.caused_by.clone_from(&printed.trace.caused_by);
         }
         trace
     });
@@ -283,8 +284,12 @@ fn explain_in(
 
 fn stack_trace_field(o: &mut Object<'_>, trace: Option<StackTrace>) {
     if let Some(trace) = trace {
-        o.key("stackTrace")
-            .extend_from_slice(format::solidity::stack_trace(&trace).as_bytes());
+        o.key(if trace.cause == Cause::FailedItems {
+            "failedItems"
+        } else {
+            "stackTrace"
+        })
+        .extend_from_slice(format::solidity::stack_trace(&trace).as_bytes());
     }
 }
 

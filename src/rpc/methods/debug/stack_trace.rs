@@ -21,7 +21,7 @@ use alloy::{
     primitives::{B256, Bytes},
 };
 use praline_chain::evm::trace::TracedCall;
-use praline_solidity::locate;
+use praline_solidity::{Cause, locate};
 use std::sync::Arc;
 
 pub(super) const METHODS: &[Method] = methods![
@@ -48,12 +48,16 @@ impl Argument for HashOrCall {
 
 struct StackOptions {
     with_check: bool,
+    with_items: bool,
 }
 
 impl Argument for StackOptions {
     fn read(json: Input<'_>) -> Result<Self, String> {
-        let with_check = Fields::parse(json)?.get(&["check"])?.unwrap_or(true);
-        Ok(Self { with_check })
+        let fields = Fields::parse(json)?;
+        Ok(Self {
+            with_check: fields.get(&["check"])?.unwrap_or(true),
+            with_items: fields.get(&["items"])?.unwrap_or(false),
+        })
     }
 }
 
@@ -66,7 +70,8 @@ async fn stack_trace(
     block: Option<BlockId>,
     options: Option<StackOptions>,
 ) -> RpcResult {
-    let with_check = options.is_none_or(|options| options.with_check);
+    let with_items = options.as_ref().is_some_and(|options| options.with_items);
+    let with_check = with_items || options.is_none_or(|options| options.with_check);
     let trace = match run {
         HashOrCall::Hash(hash) => {
             with_facts(&call, None, |call| async move {
@@ -91,6 +96,7 @@ async fn stack_trace(
     };
     Ok(trace
         .as_ref()
+        .filter(|trace| with_items || trace.cause != Cause::FailedItems)
         .map_or_else(Json::null, format::solidity::stack_trace))
 }
 

@@ -51,7 +51,7 @@ async fn many(
         .limits
         .bundle_calls(call.group())
         .check(count.max(bundles.len()), "calls")?;
-    let (block, is_reported) = (place.block, call.node.contracts.may_know());
+    let (block, is_reported) = (place.block, call.explains_failures());
     let (result, failures) = run_traced(&call, None, move |view, limits, server| {
         at(view, place.block, server.call_gas, |context| {
             let mut failures = Failures::new(is_reported);
@@ -113,10 +113,7 @@ async fn bundle(call: Call, asked: BundleCall) -> RpcResult {
         .limits
         .bundle_calls(call.group())
         .check(asked.transactions.len(), "calls")?;
-    let (block, is_reported) = (
-        BlockId::Number(asked.state_block),
-        call.node.contracts.may_know(),
-    );
+    let (block, is_reported) = (BlockId::Number(asked.state_block), call.explains_failures());
     let (result, failures) = run_traced(&call, None, move |view, limits, server| {
         let transactions = asked.transactions.iter();
         let transactions: Vec<_> = transactions

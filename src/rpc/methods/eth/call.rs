@@ -5,7 +5,7 @@ use crate::{
     context::{
         call::{Call, RpcResult},
         execution::{at, call_gas},
-        failures::report_call,
+        failures::{report_call, report_items},
         meter,
         report::{
             missing_code,
@@ -29,7 +29,10 @@ use praline_chain::{
     Chain,
     evm::{
         call::{self, CallContext, CallError, CallResult, LaterBlocks},
-        trace::{TracedCall, failure::call_failure, tree::call_with_named_tree},
+        trace::{
+            TracedCall, batches::call_has_failed_item, failure::call_failure,
+            tree::call_with_named_tree,
+        },
     },
 };
 use std::sync::Arc;
@@ -115,6 +118,10 @@ async fn eth_call(
             meter::count_call(&call, &asked, id, false).await;
             if result.output.is_empty() && id.is_latest() && asked.state.is_none() {
                 warn_without_code(&call, &asked.request, result.gas_used).await;
+            }
+            let input = asked.request.input.input().map_or(&[][..], |input| input);
+            if call_has_failed_item(input, &result.output) {
+                Box::pin(report_items(&call, asked, id)).await;
             }
             Ok(Json::data(result.output))
         }
@@ -263,7 +270,7 @@ async fn create_access_list(
     .await?;
     let (list, gas, failure) = listed.result?;
     // The failure is only a text here. A report needs its data, and that run prints by itself.
-    if failure.is_none() || !call.node.contracts.may_know() {
+    if failure.is_none() || !call.explains_failures() {
         call.printer().print_console(&listed.console);
     } else if let Err(error) = run_call(&call, Arc::clone(&asked), id).await {
         // The log explains only errors, and this request succeeds.

@@ -26,7 +26,7 @@ pub(super) const METHODS: &[Method] = methods![
 
 async fn simulate_v1(call: Call, asked: Simulation, block: Option<BlockId>) -> RpcResult {
     let call_gas = call.node.limits.call_gas.of(call.group());
-    let (block, is_reported) = (block.unwrap_or_default(), call.node.contracts.may_know());
+    let (block, is_reported) = (block.unwrap_or_default(), call.explains_failures());
     let (result, failures) = run_traced(&call, None, move |view, limits, _| {
         let (base, state) = view.block_and_base(block)?;
         let chain = view.chain();

@@ -53,20 +53,34 @@ pub(crate) fn sources(sources: &Sources) -> Json {
 
 /// Returns the result of `debug_stackTrace` for a failure.
 pub(crate) fn stack_trace(trace: &StackTrace) -> Json {
-    Json::object(|o| {
-        o.text("kind", trace.cause.kind());
-        o.text("message", &trace.message());
-        o.text("text", &trace.to_string());
-        o.list("frames", |list| {
-            for frame in &trace.frames {
-                Object::write(list.next(), |o| frame_fields(o, frame));
+    Json::object(|o| trace_fields(o, trace))
+}
+
+fn trace_fields(o: &mut Object<'_>, trace: &StackTrace) {
+    o.text("kind", trace.cause.kind());
+    o.text("message", &trace.message());
+    o.text("text", &trace.to_string());
+    o.list("frames", |list| {
+        for frame in &trace.frames {
+            Object::write(list.next(), |o| frame_fields(o, frame));
+        }
+    });
+    o.data("data", &trace.data);
+    if let Some(check) = &trace.check {
+        o.object("check", |o| check_fields(o, check));
+    }
+
+    if trace.named_cause.is_some() || !trace.caused_by.is_empty() {
+        o.text("explanation", &trace.explanation());
+        o.list("causedBy", |list| {
+            for (call, inner) in &trace.caused_by {
+                Object::write(list.next(), |o| {
+                    o.text("call", call);
+                    trace_fields(o, inner);
+                });
             }
         });
-        o.data("data", &trace.data);
-        if let Some(check) = &trace.check {
-            o.object("check", |o| check_fields(o, check));
-        }
-    })
+    }
 }
 
 fn check_fields(o: &mut Object<'_>, check: &Check) {
@@ -83,6 +97,9 @@ fn check_fields(o: &mut Object<'_>, check: &Check) {
 fn value_fields(o: &mut Object<'_>, value: &CheckedValue) {
     o.text("name", &value.name);
     o.text("value", &value.text);
+    if let Some(readable) = &value.readable {
+        o.text("readable", readable);
+    }
     o.data("word", B256::from(value.word));
     o.text("note", &value.note);
     o.bool("input", value.is_input);
@@ -93,7 +110,7 @@ fn value_fields(o: &mut Object<'_>, value: &CheckedValue) {
             Origin::Message => "message",
             Origin::Block => "block",
             Origin::Account => "account",
-            Origin::Call | Origin::FailedCall(_) => "call",
+            Origin::Call => "call",
             Origin::Storage { .. } => "storage",
             Origin::Transient => "transient",
             Origin::Computed => "computed",

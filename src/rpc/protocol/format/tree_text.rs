@@ -17,6 +17,8 @@ struct Tree {
     knows_sources: bool,
     #[serde(default)]
     stack_trace: serde_json::Value,
+    #[serde(default, rename = "failedItems")]
+    failed_items: serde_json::Value,
 }
 
 #[derive(Default, Deserialize)]
@@ -120,10 +122,23 @@ fn add_notes(
     folded: usize,
     width: usize,
 ) {
-    if let Some(check) = tree.stack_trace["check"]["text"].as_str() {
-        out.push_str("\nWhy it failed:");
-        check
-            .lines()
+    let check = tree.stack_trace["check"]["text"]
+        .as_str()
+        .map(str::to_owned);
+    let inner = [&tree.stack_trace, &tree.failed_items]
+        .into_iter()
+        .filter_map(|trace| trace["causedBy"].as_array())
+        .flatten();
+    let causes = inner.filter_map(|inner| {
+        Some(format!(
+            "    caused by {}, which {}",
+            inner["call"].as_str()?,
+            inner["explanation"].as_str()?
+        ))
+    });
+    for (index, text) in check.into_iter().chain(causes).enumerate() {
+        out.push_str(if index == 0 { "\nWhy it failed:" } else { "" });
+        text.lines()
             .for_each(|line| wrap(out, ["", "          "], line, width));
     }
     let mut note = |text: &str| wrap(out, ["", ""], text, width);

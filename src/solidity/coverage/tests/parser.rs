@@ -73,7 +73,6 @@ fn statements_functions_and_branches_are_found() {
     let lines: Vec<_> = sides.map(|branch| branch.line).collect();
     assert_eq!(lines, [2, 2, 10, 13, 13, 16, 16, 17, 21]);
     let flow = Flow::new(TEXT);
-    assert_eq!(flow.contracts[0].bases, ["Root", "Other"]);
     assert_eq!(flow.contracts[0].getters, ["map"]);
     assert_eq!(flow.operators, ["plus"]);
 }
