@@ -24,9 +24,10 @@ async function placeCalls(frame) {
  * call. Both stay away if the node keeps its artifacts from this browser.
  */
 export async function findPlaces(root, run, block) {
-  const stack = root.error && (await call('debug_stackTrace', run, block).catch(() => null));
+  const hasFailure = (frame) => frame.error || frame.calls?.some(hasFailure);
+  const stack = hasFailure(root) && (await call('debug_stackTrace', run, block, { items: true }).catch(() => null));
   // A call inside a block may have met another state.
-  if (stack?.data === (root.output ?? '0x')) root.stack = stack;
+  if (stack?.data === ((root.error && root.output) || '0x')) root.stack = stack;
   await placeCalls(root).catch(() => {});
   return root;
 }

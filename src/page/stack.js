@@ -8,8 +8,9 @@ import { fileName, isLibrary, wanted } from './source.js';
 
 /** @typedef {{ firstLine: number, lines: string[] }} Excerpt */
 /** @typedef {{ contract?: string, function?: string, file?: string, line?: number, address?: string, mocked?: boolean, excerpt?: Excerpt }} Frame */
-/** @typedef {{ name: string, value: string, note: string, input: boolean, writer?: { transactionHash?: string } }} CheckedValue */
+/** @typedef {{ name: string, value: string, readable?: string, note: string, input: boolean, writer?: { transactionHash?: string } }} CheckedValue */
 /** @typedef {{ statement: string | null, values: CheckedValue[], truncated: boolean }} Check */
+/** @typedef {{ frames: Frame[], check?: Check, kind?: string, call?: string, explanation?: string, causedBy?: Stack[] }} Stack */
 
 const FRAMES_MAX = 50;
 
@@ -42,18 +43,34 @@ function frameRow(frame) {
 /** @param {Check} [check] */
 function checkView(check) {
   if (!check) return null;
-  const rows = check.values.map(({ name, value, note, input, writer }) => html`<tr><th scope="row" class=${input ? 'input' : null}>${name}</th>
-    <td>${value} <span class="quiet">${writer?.transactionHash ? html`<a href="#/tx/${writer.transactionHash}">${note}</a>` : note}</span></td></tr>`);
+  const rows = check.values.map(({ name, value, readable, note, input, writer }) => html`<tr><th scope="row" class=${input ? 'input' : null}>${name}</th>
+    <td>${value}${readable && ` (${readable})`} <span class="quiet">${writer?.transactionHash ? html`<a href="#/tx/${writer.transactionHash}">${note}</a>` : note}</span></td></tr>`);
   return html`<table class="values check"><caption>Why it failed${check.statement && html`: <code>${check.statement}</code>`}</caption>
     ${rows}${check.truncated && html`<tr><th scope="row">…</th><td></td></tr>`}</table>`;
 }
 
 /**
- * Shows the innermost line of the project with the lines around it, and the functions that led to it.
+ * Shows a failure, followed by the inner failures that have caused it.
  *
- * @param {{ frames: Frame[], check?: Check }} [stack]
+ * @param {Stack} [stack]
+ * @returns {unknown}
  */
 export function stackTrace(stack, withExcerpt = true) {
+  const own = ownStack(stack, withExcerpt);
+  const title = stack?.kind === 'failedItems' ? 'Failed:' : 'Caused by';
+  const causes = (stack?.causedBy ?? []).map((inner) => {
+    const text = `${title} ${inner.call}, which ${inner.explanation?.split('\n')[0]}`;
+    return html`<p class="failure">${printable(text)}</p>${stackTrace(inner)}`;
+  });
+  return causes.length > 0 ? html`${own}${causes}` : own;
+}
+
+/**
+ * Shows the innermost line of the project with the lines around it, and the functions that led to it.
+ *
+ * @param {Stack} [stack]
+ */
+function ownStack(stack, withExcerpt = true) {
   const frames = stack?.frames.slice(0, FRAMES_MAX) ?? [];
   const origin = frames.find(({ file }) => file);
   if (!stack || !origin) return checkView(stack?.check);

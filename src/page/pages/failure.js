@@ -27,7 +27,7 @@ export function open(id) {
 async function load(id) {
   const tree = await nodeAt(via.url).request('debug_callTree', [id], TREE_TIMEOUT_MS);
   const stepper = new Stepper(tree, { id }, `failure/${id}`);
-  const root = Object.assign(stepper.rows[0], { stack: tree.stackTrace });
+  const root = Object.assign(stepper.rows[0], { stack: tree.stackTrace ?? tree.failedItems });
   const request = root.type === 'CREATE' ? { input: root.input } : root;
   const showsLine = stepper.startAtFailure();
   const constructorArguments = () => {
@@ -36,8 +36,8 @@ async function load(id) {
   };
   const view = () => html`<header class="subject">
       <p class="crumb">Call <span class="hex">${id}</span></p>
-      <div class="titled"><h1 class="deed">${deed(request, undefined)}</h1><span class="status failed">Failed</span></div>
-      <p class="failure">${rootCause(root)}</p>${stackTrace(root.stack, !showsLine)}
+      <div class="titled"><h1 class="deed">${deed(request, undefined)}</h1><span class="status failed">${tree.failedItems ? 'Partly failed' : 'Failed'}</span></div>
+      <p class="failure">${tree.failedItems?.message ?? rootCause(root)}</p>${stackTrace(root.stack, !showsLine)}
     </header>
     <p class="quiet">${tree.method} from ${addressLink(root.from)} at ${new Date(tree.time).toLocaleTimeString()}, with block number ${Number(tree.blockNumber)}. Nothing was mined.</p>
     ${constructorArguments()}
