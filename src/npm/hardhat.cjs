@@ -4,7 +4,7 @@
 
 const { isTracing, startTracing, warnOfOtherNetwork } = require('./lib/call-trees.cjs');
 const { HardhatChain } = require('./lib/hardhat/chain.cjs');
-const { watchMocha } = require('./lib/hardhat/failed-tests.cjs');
+const { TESTING, watchMocha } = require('./lib/hardhat/failed-tests.cjs');
 const { decodeLogs, replaceNetwork } = require('./lib/hardhat/internals2.cjs');
 const { isOff, readPluginOptions } = require('./lib/hardhat/options.cjs');
 const { FLAGS, withReports } = require('./lib/hardhat/reports.cjs');
@@ -41,18 +41,19 @@ const project = () => ({
   decodeLogs,
 });
 
-function traceTests() {
-  startTracing();
+function watchTests(/** @type {boolean} */ withTrees) {
+  if (isOff()) return;
+  if (withTrees || withPluginErrors(isTracing)) startTracing();
+  process.env[TESTING] = '1';
   watchMocha(require.resolve('hardhat/config'));
 }
 
 // This hook runs after the whole config, so the reports also cover what later plugins add to `test`, such as a deployment.
 extendConfig((/** @type {any} */ config, /** @type {any} */ userConfig) => {
   loaded = { config, userConfig };
-  // The workers of a parallel run load the config, but run no task.
-  if (!isOff() && withPluginErrors(isTracing)) traceTests();
+  if (process.env[TESTING] || process.env.PRALINE_TRACE) watchTests(false);
   task('test').setAction((/** @type {any} */ flags, /** @type {unknown} */ _, /** @type {() => Promise<unknown>} */ runSuper) => {
-    if (flags.pralineTrace) traceTests();
+    watchTests(flags.pralineTrace);
     if (hre.network.name !== 'hardhat') warnOfOtherNetwork(hre.network.name);
     return withReports(flags, project(), () => runSuper());
   });

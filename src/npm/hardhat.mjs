@@ -4,7 +4,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { isTracing, startTracing, warnOfOtherNetwork } from './lib/call-trees.cjs';
 import { HardhatChain } from './lib/hardhat/chain.cjs';
-import { watchMocha, watchNodeTest } from './lib/hardhat/failed-tests.cjs';
+import { TESTING, watchMocha, watchNodeTest } from './lib/hardhat/failed-tests.cjs';
 import { isOff, readPluginOptions } from './lib/hardhat/options.cjs';
 import { FLAGS, withReports } from './lib/hardhat/reports.cjs';
 import { warn } from './lib/hardhat/settings.cjs';
@@ -118,8 +118,10 @@ function hasSolidityTests(/** @type {any} */ { sources, tests }, /** @type {stri
   return has(tests.solidity, '.sol') || sources.solidity.some((/** @type {string} */ folder) => has(folder, '.t.sol'));
 }
 
-function traceTests(/** @type {any} */ { config: { plugins, paths } }) {
-  startTracing();
+function watchTests(/** @type {any} */ { config: { plugins, paths } }, withTrees = false) {
+  if (isOff()) return;
+  if (withTrees || isTracing()) startTracing();
+  process.env[TESTING] = '1';
   for (const { id, npmPackage } of plugins) {
     if (id === 'hardhat-mocha') watchMocha(createRequire(`${paths.root}/`).resolve(npmPackage));
     if (id === 'hardhat-node-test-runner') watchNodeTest();
@@ -133,7 +135,7 @@ function traceTests(/** @type {any} */ { config: { plugins, paths } }) {
  * @type {Action}
  */
 function runWithReports(flags, hre, runSuper) {
-  if (flags.pralineTrace) traceTests(hre);
+  watchTests(hre, flags.pralineTrace);
   return withReports(flags, projectOf(hre), () => runSuper({ ...flags, pralineCov: false, pralineGas: false }));
 }
 
@@ -150,8 +152,7 @@ async function runAllTests(flags, hre, runSuper) {
 
 /** Gives the flags to runners such as `test nodejs`. `overrideTask` cannot, because their plugins come after this one. */
 async function extendRunners(/** @type {unknown} */ _, /** @type {any} */ hre) {
-  // The workers of a parallel run get here, too, but run no task.
-  if (!isOff() && isTracing()) traceTests(hre);
+  if (process.env[TESTING] || process.env.PRALINE_TRACE) watchTests(hre);
   const { options, subtasks } = hre.tasks.getTask('test');
   for (const [runner, subtask] of subtasks) {
     if (runner === 'solidity' || isOff()) continue;

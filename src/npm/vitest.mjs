@@ -1,6 +1,7 @@
 // Gives each test of vitest a chain of its own, and explains a failed test by what that chain has seen.
 
 import { callTrees, isTracing, startTracing } from './lib/call-trees.cjs';
+import { explanations } from './lib/explanations.cjs';
 import { NodeProcess } from './lib/node-process.cjs';
 import { privatePath } from './lib/secrets.cjs';
 
@@ -83,19 +84,15 @@ export async function startNode({ flags: given = [], chains = [], networks = {},
 async function failuresOf(url, start, executions) {
   const ask = call.bind(null, url);
   const head = Number(await call(url, 'eth_blockNumber'));
-  const texts = [];
   for (let number = Math.max(start, head - BLOCKS_MAX) + 1; number <= head; number++) {
     for (const { status, transactionHash: hash } of await call(url, 'eth_getBlockReceipts', `0x${number.toString(16)}`)) {
       executions.push({ call: ask, kind: 'transaction', title: `transaction ${hash}`, params: [hash], hasFailed: status === '0x0' });
-      if (status === '0x0') texts.push(`transaction ${hash} ${(await call(url, 'debug_stackTrace', hash))?.text ?? 'failed'}`);
     }
   }
   for (const { id, method, text } of (await call(url, 'cluster_failedCalls')).reverse()) {
-    executions.push({ call: ask, kind: 'call', title: method, params: [id], hasFailed: true });
-    texts.push(`${method} ${text}`);
+    executions.push({ call: ask, kind: 'call', title: method, params: [id], hasFailed: true, text });
   }
-  // Clients repeat a failed request.
-  return [...new Set(texts)];
+  return explanations(executions);
 }
 
 /**

@@ -10,6 +10,8 @@
  * @property {[subject: unknown, block?: unknown, overrides?: object]} params of `debug_callTree`
  * @property {boolean} [hasFailed] missing until a transaction's receipt is read
  * @property {string} [tree]
+ * @property {string} [text] its stack trace without values, in case the node has not kept it
+ * @property {string} [explanation]
  */
 
 const SHOWN_MAX = 5;

@@ -13,43 +13,52 @@ if TYPE_CHECKING:
 SHOWN_MAX = 5
 CALLS = {"eth_call", "eth_estimateGas", "eth_sendTransaction"}
 SENDS = {"eth_sendTransaction", "eth_sendRawTransaction"}
+# The functions of Multicall3 that succeed even if one of their calls fails.
+MULTICALLS = {"0x82ad56cb", "0x174dea71", "0xbce38bd7", "0x399542e9"}
 
 
 class Stacks:
     def __init__(self) -> None:
         self._texts: deque[str] = deque(maxlen=SHOWN_MAX)
-        # The transactions whose receipt the test has not read. They are examined only if it fails.
-        self._unread: dict[str, Chain] = {}
+        # These may hide a failure, and are examined only if the test fails.
+        self._batches: deque[tuple[Chain, Any]] = deque(maxlen=SHOWN_MAX)
+        self._unexplained: dict[str, Chain] = {}
 
     def notice(self, chain: "Chain", method: str, params: Any, response: dict[str, Any]) -> None:
         """Explains a failure at once, because the test may go on to change the chain."""
         result = response.get("result")
         if "error" in response and method in CALLS:
             self._explain(method, chain, params[:2], response["error"])
+        elif method == "eth_call" and str(params[0].get("data") or params[0].get("input"))[:10] in MULTICALLS:
+            self._batches.append((chain, params[:2]))
         elif result and method in SENDS:
-            self._unread[result] = chain
+            self._unexplained[result] = chain
+            # Running them again would no longer give the same result.
+            self._batches.clear()
         elif result and method == "eth_getTransactionReceipt":
             self.notice_receipt(chain, result)
 
     def notice_receipt(self, chain: "Chain", receipt: dict[str, Any]) -> None:
         sent = receipt["transactionHash"]
-        if self._unread.pop(sent, None) and receipt.get("status") == "0x0":
+        if receipt.get("status") == "0x0" and self._unexplained.pop(sent, None):
             self._explain(f"transaction {sent}", chain, [sent], {})
 
     def text(self) -> str:
-        while self._unread:
-            sent = next(iter(self._unread))
-            self._explain(f"transaction {sent}", self._unread.pop(sent), [sent], {})
+        while self._unexplained:
+            sent = next(iter(self._unexplained))
+            self._explain(f"transaction {sent}", self._unexplained.pop(sent), [sent], {})
+        while self._batches:
+            self._explain("eth_call", *self._batches.popleft(), {})
         return "\n\n".join(self._texts)
 
     def _explain(self, title: str, chain: "Chain", params: Any, error: dict[str, Any]) -> None:
         # The test's own error matters more than one of its explanation.
         with suppress(PralineError, ConnectionError):
-            trace = chain.call("debug_stackTrace", *params)
+            trace = chain.call("debug_stackTrace", *[*params, None][:2], {"items": True})
             # The second run lacks the call's state overrides, so it may fail in another way.
             data = error.get("data")
             if trace and (not isinstance(data, str) or data == trace["data"]):
-                self._texts.append(f"{title} {trace['text']}")
+                self._texts.append(f"{title} {trace.get('explanation', trace['text'])}")
 
 
 # The collector of the running test.

@@ -5,7 +5,7 @@
 const { EventEmitter } = require('node:events');
 const { hasHistory } = require('../defaults.cjs');
 const { ChainError, SolidityError, hardhatError } = require('./errors.cjs');
-const { afterRequest, beforeRequest, saveTrees } = require('./failed-tests.cjs');
+const { afterRequest, beforeRequest, saveFailures } = require('./failed-tests.cjs');
 const { noteRequest, setLogging } = require('./log.cjs');
 const { branchFor, providerAt } = require('./nodes.cjs');
 const { chosenDate, configOf, warn } = require('./settings.cjs');
@@ -72,7 +72,7 @@ class HardhatChain extends EventEmitter {
 
   /** Deletes the branch. */
   close() {
-    return this.#inTurn(() => saveTrees().then(() => this.#leave()));
+    return this.#inTurn(() => saveFailures().then(() => this.#leave()));
   }
 
   /**
