@@ -31,7 +31,9 @@ pub fn sample<T>(sweep: impl Iterator<Item = T>, stride: usize) -> impl Iterator
         Ok("all") => (0, 1),
         Ok(text) => match text.parse::<usize>() {
             Ok(number) => (number % stride, stride),
-            Err(_) => panic!("PRALINE_SIM_SAMPLE is `{text}`, and must be a number or `all`"),
+            Err(error) => {
+                panic!("PRALINE_SIM_SAMPLE is `{text}`, and must be a number or `all`: {error}")
+            }
         },
         Err(_) => (0, stride),
     };
