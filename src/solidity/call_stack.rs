@@ -64,16 +64,7 @@ impl<'a> Program<'a> {
         for (jumps, pcs) in path.enumerate() {
             let instructions = self.map.instructions(&pcs);
             let target = instructions.first().and_then(|first| first.span.as_ref());
-            let mut is_merged = match (pushes.get(pcs.start()), target) {
-                (Some((_, true)), _) => true,
-                (Some((Some(from), _)), Some(to)) if to.is_whole() => {
-                    !(self.map.is_from_ir || from.is_in(to.function) || from.names(to.function))
-                }
-                (Some((from, _)), Some(to)) => {
-                    !to.is_whole() && from.is_none_or(|from| !from.overlaps(to))
-                }
-                _ => false,
-            };
+            let mut is_merged = self.is_merged(pushes.get(pcs.start()), target);
             let mut twin = None;
             for instruction in instructions {
                 let depth = walk.depth();
@@ -90,11 +81,8 @@ impl<'a> Program<'a> {
                 if let Some(callee) = callee.filter(|_| walk.depth() > depth) {
                     // In code of the IR pipeline, inlined functions stay on top after their end.
                     let is_placed = !self.map.is_from_ir && !stack.is_empty();
-                    entered.push((
-                        walk.depth(),
-                        if is_placed { stack.len() } else { 0 },
-                        callee.clone(),
-                    ));
+                    let index = if is_placed { stack.len() } else { 0 };
+                    entered.push((walk.depth(), index, callee.clone()));
                     stack.extend(is_placed.then_some(callee));
                     is_merged &= !is_placed;
                 }
@@ -114,12 +102,8 @@ impl<'a> Program<'a> {
                             called.filter(|called| called.function.name == span.function.name);
                         stack.extend(called.cloned().or_else(|| self.unmapped_entry(entry, span)));
                     }
-                    visit(
-                        &mut stack,
-                        entered.last().map_or(0, |(_, index, _)| *index),
-                        span,
-                        entry,
-                    );
+                    let running = entered.last().map_or(0, |(_, index, _)| *index);
+                    visit(&mut stack, running, span, entry);
                     has_returned = instruction.is_return
                         && stack.last().is_some_and(|top| top.is_in(span.function));
                 }
@@ -134,6 +118,24 @@ impl<'a> Program<'a> {
             stack,
             is_lost,
             entered: entered.into_iter().map(|(.., span)| span).collect(),
+        }
+    }
+
+    /// Returns whether a jump's target is merged code, judging by the push of its address.
+    fn is_merged(
+        &self,
+        push: Option<&(Option<&Span<'a>>, bool)>,
+        target: Option<&Span<'a>>,
+    ) -> bool {
+        match (push, target) {
+            (Some((_, true)), _) => true,
+            (Some((Some(from), _)), Some(to)) if to.is_whole() => {
+                !(self.map.is_from_ir || from.is_in(to.function) || from.names(to.function))
+            }
+            (Some((from, _)), Some(to)) => {
+                !to.is_whole() && from.is_none_or(|from| !from.overlaps(to))
+            }
+            _ => false,
         }
     }
 

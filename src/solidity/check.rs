@@ -38,8 +38,6 @@ const NAME_COLUMNS_MAX: usize = 48;
 pub struct Check {
     /// The statement on one line, if the sources establish it.
     pub statement: Option<String>,
-    /// The index of the frame that has the statement.
-    pub frame: usize,
     /// The compared values. A computed one is followed by its inputs.
     pub values: Vec<CheckedValue>,
     /// Whether a limit has left out values.
@@ -70,8 +68,6 @@ pub struct CheckedValue {
     pub name: String,
     /// The value for a reader.
     pub text: String,
-    /// The same number in its unit, or as a distance in time.
-    pub readable: Option<String>,
     /// The value as the stack holds it.
     pub word: U256,
     pub origin: Origin,
@@ -81,13 +77,36 @@ pub struct CheckedValue {
     pub is_input: bool,
 }
 
+/// How a [`Check`] is shown. That type is released, so it cannot get these fields.
+#[derive(Clone, Debug, Default)]
+pub struct Presentation {
+    /// The index of the frame that has the statement.
+    pub(crate) frame: usize,
+    readable: Vec<(String, U256, String)>,
+}
+
+impl Presentation {
+    /// Returns a number in its unit, or as a distance in time.
+    pub fn readable(&self, value: &CheckedValue) -> Option<&str> {
+        let found = self
+            .readable
+            .iter()
+            .rfind(|(name, word, _)| *name == value.name && *word == value.word);
+        found.map(|(.., text)| text.as_str())
+    }
+
+    fn set_readable(&mut self, value: &CheckedValue, text: Option<String>) {
+        self.readable
+            .extend(text.map(|text| (value.name.clone(), value.word, text)));
+    }
+}
+
 impl CheckedValue {
     /// Creates a value that is no operand of an instruction.
     fn fact(name: &str, word: U256, text: String, note: &str) -> Self {
         Self {
             name: crate::printable(name),
             text,
-            readable: None,
             word,
             origin: Origin::Computed,
             note: crate::printable(note),
@@ -108,6 +127,8 @@ pub enum Origin {
     Account,
     /// The result or the success of another call.
     Call,
+    /// Not used, because a failed call is explained as a cause of its own.
+    FailedCall(String),
     Storage {
         address: Address,
         slot: U256,
@@ -179,7 +200,7 @@ pub(crate) fn explain<'a>(
     callers: &Callers<'_>,
     caught: &'a [Frame],
     surroundings: Surroundings<'_, '_>,
-) -> (Option<Check>, Option<&'a Frame>) {
+) -> (Option<(Check, Presentation)>, Option<&'a Frame>) {
     let decision = site.decision();
     let mut terms = terms::Terms::new(site);
     let check = decision.as_ref().and_then(|decision| {
@@ -193,13 +214,20 @@ pub(crate) fn explain<'a>(
     let culprit = culprit::find(site, decision.as_ref(), caught);
 
     // Without a statement, the values would only be the plumbing around the inner call.
-    let check = check.filter(|check| culprit.is_none() || check.statement.is_some());
-    (culprit::missing_function(site).or(check), culprit)
+    let check = check.filter(|(check, _)| culprit.is_none() || check.statement.is_some());
+    let missing = culprit::missing_function(site).map(|check| (check, Presentation::default()));
+    (missing.or(check), culprit)
 }
 
 impl fmt::Display for Check {
-    /// Writes lines that follow the frames of a stack trace. Each begins with its line break.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.write(f, &Presentation::default())
+    }
+}
+
+impl Check {
+    /// Writes lines that follow a frame of a stack trace. Each begins with its line break.
+    pub(crate) fn write(&self, f: &mut fmt::Formatter<'_>, shown: &Presentation) -> fmt::Result {
         write!(
             f,
             "\n    {}",
@@ -219,9 +247,8 @@ impl fmt::Display for Check {
         for value in &self.values {
             let (name, CheckedValue { text, note, .. }) = (indented(value), value);
             let comma = if note.is_empty() { "" } else { ", " };
-            let readable = value
-                .readable
-                .as_ref()
+            let readable = shown
+                .readable(value)
                 .map(|text| format!(" ({text})"))
                 .unwrap_or_default();
             write!(f, "\n      {name:width$}  {text}{readable}{comma}{note}")?;

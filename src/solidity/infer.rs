@@ -64,6 +64,7 @@ pub fn explain_with_values(
     trace
         .caused_by
         .extend(items.map(|item| inquiry.explain_inner(item, 1)));
+    trace.set_check(check);
     trace
 }
 
@@ -94,7 +95,7 @@ impl Inquiry<'_, '_> {
             let operations = run.frame.operations.as_deref();
             let account = operations.map(|operations| operations.account);
             trace.named_cause = Some(truncated(names.cause_text(&trace.cause, account)));
-            trace.check = check::shortage(callers, &trace.cause, names);
+            trace.set_check(check::shortage(callers, &trace.cause, names));
             let Some(operations) = operations.filter(|_| trace.check.is_none()) else {
                 return;
             };
@@ -109,7 +110,6 @@ impl Inquiry<'_, '_> {
                 stack,
             };
             let (check, culprit) = check::explain(&site, callers, self.caught, self.surroundings);
-            trace.check = check;
             let culprit = culprit.filter(|_| depth < CAUSES_MAX);
             trace
                 .caused_by

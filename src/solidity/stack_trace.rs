@@ -1,6 +1,10 @@
 //! Defines a Solidity stack trace, and its text.
 
-use crate::{Cause, check::Check, outline::Source};
+use crate::{
+    Cause,
+    check::{Check, Presentation},
+    outline::Source,
+};
 use alloy::primitives::{Address, Bytes};
 use std::fmt;
 
@@ -25,6 +29,9 @@ pub struct StackTrace {
     /// The values that decided the failure, if they were asked for.
     #[doc(hidden)]
     pub check: Option<Check>,
+    /// How the check is shown.
+    #[doc(hidden)]
+    pub presentation: Presentation,
     /// The cause with the names of accounts and the units of amounts, if values were asked for.
     #[doc(hidden)]
     pub named_cause: Option<String>,
@@ -89,6 +96,7 @@ impl StackTrace {
             data,
             frames,
             check: None,
+            presentation: Presentation::default(),
             named_cause: None,
             caused_by: Vec::new(),
         }
@@ -99,6 +107,20 @@ impl StackTrace {
         truncated(self.cause.to_string())
     }
 
+    pub(crate) fn set_check(&mut self, found: Option<(Check, Presentation)>) {
+        if let Some((check, presentation)) = found {
+            self.check = Some(check);
+            self.presentation = presentation;
+        }
+    }
+
+    /// Returns the lines of its check.
+    #[doc(hidden)]
+    pub fn check_text(&self) -> String {
+        let text = |check: &Check| fmt::from_fn(|f| check.write(f, &self.presentation)).to_string();
+        self.check.as_ref().map(text).unwrap_or_default()
+    }
+
     /// Returns the whole text for a reader, with the check below its frame, and the inner failures.
     #[doc(hidden)]
     pub fn explanation(&self) -> String {
@@ -106,7 +128,7 @@ impl StackTrace {
             .named_cause
             .clone()
             .unwrap_or_else(|| self.cause.to_string());
-        let mut text = self.text_with(cause, self.check.as_ref());
+        let mut text = self.text_with(cause, &self.check_text());
         for (call, inner) in &self.caused_by {
             let word = if self.cause == Cause::FailedItems {
                 "failed:"
@@ -132,13 +154,15 @@ impl StackTrace {
     }
 
     /// Returns a description of the cause, followed by the frames.
-    pub(crate) fn text_with(&self, cause: String, check: Option<&Check>) -> String {
+    pub(crate) fn text_with(&self, cause: String, check: &str) -> String {
         let mut lines = vec![truncated(cause)];
         for (index, frame) in self.frames.iter().take(PRINTED_FRAMES_MAX).enumerate() {
-            lines.push(match check.filter(|check| check.frame == index) {
-                Some(check) => format!("at {frame}{check}"),
-                None => format!("at {frame}"),
-            });
+            let below = if index == self.presentation.frame {
+                check
+            } else {
+                ""
+            };
+            lines.push(format!("at {frame}{below}"));
         }
         let more = self.frames.len().saturating_sub(PRINTED_FRAMES_MAX);
         lines.extend((more > 0).then(|| format!("… {more} more")));
@@ -155,7 +179,7 @@ pub(crate) fn truncated(mut message: String) -> String {
 
 impl fmt::Display for StackTrace {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.text_with(self.cause.to_string(), None))
+        f.write_str(&self.text_with(self.cause.to_string(), ""))
     }
 }
 

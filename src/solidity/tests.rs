@@ -58,8 +58,11 @@ fn the_span_of_a_merged_block_is_skipped() {
     // PUSH1 4, JUMP, INVALID, JUMPDEST, REVERT: the second statement jumps into the code of the first.
     let code = [0x60, 4, 0x56, 0xfe, 0x5b, 0xfd];
     let map = format!("{};;;{};", at("second"), at("first"));
-    let map = CodeMap::new(&code, &map, &sources);
-    let (stack, _) = map.stack([0..=2, 4..=5].into_iter(), Some("f"), None);
+    let mut program = crate::profile::program::Program::of_any(None, &code, false);
+    program.map = CodeMap::new(&code, &map, &sources);
+    let stack = program
+        .stack([0..=2, 4..=5].into_iter(), Some("f"), None)
+        .stack;
     assert_eq!(stack.iter().map(Span::text).collect::<Vec<_>>(), ["second"]);
 }
 

@@ -4,7 +4,7 @@
 //! decision to fail has depended on it. Having failed earlier is not enough.
 
 use super::{
-    Callers, Check, CheckedValue, Site,
+    Callers, Check, CheckedValue, Presentation, Site,
     branches::Decision,
     condition::first_word,
     readable::ether,
@@ -190,12 +190,14 @@ pub(crate) fn shortage(
     callers: &Callers<'_>,
     cause: &Cause,
     names: &Narrative<'_>,
-) -> Option<Check> {
+) -> Option<(Check, Presentation)> {
     let (frame, _) = callers.last()?;
     let outermost = &callers[0].0.invocation;
-    let wei = |name: &str, word: U256| CheckedValue {
-        readable: ether(word),
-        ..CheckedValue::fact(name, word, word.to_string(), "")
+    let mut shown = Presentation::default();
+    let mut wei = |name: &str, word: U256| {
+        let value = CheckedValue::fact(name, word, word.to_string(), "");
+        shown.set_readable(&value, ether(word));
+        value
     };
     let gas = |gas: u64, note| {
         CheckedValue::fact(
@@ -223,10 +225,11 @@ pub(crate) fn shortage(
         None if lacks_gas && outermost.caller.is_some() => vec![gas(outermost.gas, "")],
         None => return None,
     };
-    Some(Check {
+    let check = Check {
         values,
         ..Check::default()
-    })
+    };
+    Some((check, shown))
 }
 
 /// Explains a call that the dispatcher of an unknown code has compared with its functions in vain.

@@ -1,7 +1,7 @@
 //! Lists the values of a check under their names, and says where each came from.
 
 use super::{
-    Check, CheckedValue, Origin, Site, Surroundings, Writer,
+    Check, CheckedValue, Origin, Presentation, Site, Surroundings, Writer,
     branches::Decision,
     hashes,
     names::{NUMBER, Named, Names},
@@ -46,6 +46,7 @@ pub(super) struct Table<'a, 'n> {
     names: Names<'a, 'n>,
     visited: HashSet<(usize, U256)>,
     values: Vec<CheckedValue>,
+    presentation: Presentation,
     /// The number of values that the operand in turn may fill the table to.
     limit: usize,
     /// Whether the next values are the inputs of a listed one.
@@ -65,13 +66,14 @@ impl<'a, 'n> Table<'a, 'n> {
             names,
             visited: HashSet::new(),
             values: Vec::new(),
+            presentation: Presentation::default(),
             limit: VALUES_MAX,
             is_input: false,
             is_truncated: false,
         }
     }
 
-    pub(super) fn into_check(mut self, decision: &Decision<'_>) -> Option<Check> {
+    pub(super) fn into_check(mut self, decision: &Decision<'_>) -> Option<(Check, Presentation)> {
         self.add_returned_false();
         let names = self.surroundings.names;
         let values: Vec<_> = self
@@ -86,12 +88,14 @@ impl<'a, 'n> Table<'a, 'n> {
             .as_ref()
             .zip(self.site.stack.last())
             .is_some_and(|(condition, top)| !condition.is_in(top.function));
-        (!values.is_empty()).then(|| Check {
+        self.presentation.frame = is_in_caller.into();
+
+        let check = Check {
             statement: decision.statement.clone(),
-            frame: is_in_caller.into(),
             values,
             is_truncated: self.is_truncated,
-        })
+        };
+        (!check.values.is_empty()).then_some((check, self.presentation))
     }
 
     /// Adds the result of the last call if it is `false`, which a list that shows only the call's
@@ -174,7 +178,8 @@ impl<'a, 'n> Table<'a, 'n> {
             self.add_inputs(term, U256::MAX);
         }
         readable::annotate(
-            self.values.get_mut(first..).unwrap_or_default(),
+            self.values.get(first..).unwrap_or_default(),
+            &mut self.presentation,
             self.site,
             self.surroundings.names,
         );
@@ -276,7 +281,6 @@ impl<'a, 'n> Table<'a, 'n> {
         self.values.push(CheckedValue {
             name,
             text,
-            readable: None,
             word: named.value,
             origin: named.origin,
             note,

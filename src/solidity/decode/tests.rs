@@ -207,15 +207,11 @@ fn a_custom_error_names_the_addresses_that_have_a_name() {
     let names = Narrative::new(Decoder::new(&project, &world), &accounts);
     let params = ["address token", "address[] holders"].map(|text| Param::parse(text).unwrap());
     let data = (at(1), vec![at(50), at(99)]).abi_encode_params();
-    let trace = crate::StackTrace {
-        check: None,
-        cause: crate::Cause::CustomError {
-            name: "Frozen".to_owned(),
-            arguments: decode(&params, &data).unwrap(),
-        },
-        data: data.into(),
-        frames: Vec::new(),
+    let cause = crate::Cause::CustomError {
+        name: "Frozen".to_owned(),
+        arguments: decode(&params, &data).unwrap(),
     };
+    let trace = crate::StackTrace::new(cause, data.into(), Vec::new());
     assert_eq!(
         names.failure(&trace),
         format!(

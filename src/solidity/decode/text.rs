@@ -126,7 +126,7 @@ impl<'a> Narrative<'a> {
     /// Returns the text of a stack trace, with names for the addresses in a custom error.
     pub fn failure(&self, trace: &StackTrace) -> String {
         let contract = trace.frames.first().and_then(|frame| frame.address);
-        trace.text_with(self.cause_text(&trace.cause, contract), None)
+        trace.text_with(self.cause_text(&trace.cause, contract), "")
     }
 
     /// Describes a cause. A token behind a proxy has its unit at the proxy's address.

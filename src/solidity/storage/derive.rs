@@ -67,7 +67,7 @@ impl Layout {
     }
 }
 
-impl<'n, 'a> Builder<'n, 'a> {
+impl<'a> Builder<'_, 'a> {
     /// Adds what the compiler omits about enums and user-defined value types.
     fn describe_compiled_types(&mut self) {
         for kind in self.layout.types.values_mut() {

@@ -67,7 +67,7 @@ fn trace_fields(o: &mut Object<'_>, trace: &StackTrace) {
     });
     o.data("data", &trace.data);
     if let Some(check) = &trace.check {
-        o.object("check", |o| check_fields(o, check));
+        o.object("check", |o| check_fields(o, trace, check));
     }
 
     if trace.named_cause.is_some() || !trace.caused_by.is_empty() {
@@ -83,21 +83,23 @@ fn trace_fields(o: &mut Object<'_>, trace: &StackTrace) {
     }
 }
 
-fn check_fields(o: &mut Object<'_>, check: &Check) {
-    o.text("text", check.to_string().trim_start_matches('\n'));
+fn check_fields(o: &mut Object<'_>, trace: &StackTrace, check: &Check) {
+    o.text("text", trace.check_text().trim_start_matches('\n'));
     text_or_null(o, "statement", check.statement.as_deref());
     o.bool("truncated", check.is_truncated);
     o.list("values", |list| {
         for value in &check.values {
-            Object::write(list.next(), |o| value_fields(o, value));
+            Object::write(list.next(), |o| {
+                value_fields(o, value, trace.presentation.readable(value))
+            });
         }
     });
 }
 
-fn value_fields(o: &mut Object<'_>, value: &CheckedValue) {
+fn value_fields(o: &mut Object<'_>, value: &CheckedValue, readable: Option<&str>) {
     o.text("name", &value.name);
     o.text("value", &value.text);
-    if let Some(readable) = &value.readable {
+    if let Some(readable) = readable {
         o.text("readable", readable);
     }
     o.data("word", B256::from(value.word));
@@ -110,7 +112,7 @@ fn value_fields(o: &mut Object<'_>, value: &CheckedValue) {
             Origin::Message => "message",
             Origin::Block => "block",
             Origin::Account => "account",
-            Origin::Call => "call",
+            Origin::Call | Origin::FailedCall(_) => "call",
             Origin::Storage { .. } => "storage",
             Origin::Transient => "transient",
             Origin::Computed => "computed",
