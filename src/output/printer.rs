@@ -338,7 +338,7 @@ fn write_all(
             match job {
                 Job::Request(line) => folding.request(&line.text, &mut batch),
                 Job::Failure(_, _, text) if is_repeated && style.is_watched() => {
-                    folding.request(&text, &mut batch)
+                    folding.request(&text, &mut batch);
                 }
                 Job::Failure(_, _, text) if is_repeated => batch.extend(text.bytes().chain(*b"\n")),
                 Job::Line(Target::Stdout, line) | Job::Failure(line, ..) | Job::Mark(line) => {

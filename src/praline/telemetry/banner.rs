@@ -223,18 +223,7 @@ impl Banner<'_> {
             fields.push(("Nodes", nodes.collect::<Vec<_>>().join(", ")));
         }
         fields.push(("Data", self.data()));
-        fields.extend(FoundArtifacts::of(self.config).map(|found| ("Artifacts", found.line())));
-        if self.config.files.artifacts.is_none() {
-            let on_fork = if self.fork.is_some() {
-                " or `--fork-sources`"
-            } else {
-                ""
-            };
-            fields.push((
-                "Artifacts",
-                format!("no project found; for names and lines, pass `--artifacts DIR`{on_fork}"),
-            ));
-        }
+        fields.extend(self.artifacts().map(|line| ("Artifacts", line)));
         let measures = &local.measures;
         for (name, path) in [
             ("Coverage", &measures.coverage),
@@ -260,6 +249,17 @@ impl Banner<'_> {
         }
         out.push_str("Connect your wallet, your tests or cast to any node.\n");
         out
+    }
+
+    /// Names the projects, or says how to add one.
+    fn artifacts(&self) -> Option<String> {
+        if self.config.files.artifacts.is_some() {
+            return FoundArtifacts::of(self.config).map(|found| found.line());
+        }
+        let on_fork = self.fork.as_ref().map_or("", |_| " or `--fork-sources`");
+        Some(format!(
+            "no project found; for names and lines, pass `--artifacts DIR`{on_fork}"
+        ))
     }
 
     /// Writes the URLs of each node.

@@ -232,9 +232,7 @@ pub(crate) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> 
     match outcome {
         Outcome::Transaction(hash) => {
             if signed.is_some() && call.node.peers().is_some() {
-                let mut acknowledged = call.node.acknowledged.lock();
-                acknowledged.truncate(ACKNOWLEDGED_MAX - 1);
-                acknowledged.push_front(hash);
+                note_acknowledged(call, hash);
             }
             printing::sent(&call.context, hash);
             waiting::watch(call, hash);
@@ -246,7 +244,12 @@ pub(crate) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> 
     }
 }
 
-const ACKNOWLEDGED_MAX: usize = 256;
+fn note_acknowledged(call: &Call, hash: B256) {
+    const ACKNOWLEDGED_MAX: usize = 256;
+    let mut acknowledged = call.node.acknowledged.lock();
+    acknowledged.truncate(ACKNOWLEDGED_MAX - 1);
+    acknowledged.push_front(hash);
+}
 
 /// Returns whether a refused transaction probably repeats one that a failed member has passed on.
 async fn is_repeated(call: &Call, hash: B256) -> bool {

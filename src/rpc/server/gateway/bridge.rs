@@ -72,15 +72,7 @@ pub(super) async fn serve(
         request.group,
     )
     .await;
-    let mut bridge = Bridge {
-        request: Arc::clone(&request),
-        cluster: route.cluster,
-        chain: accepted.headers().get(wire::CHAIN).cloned(),
-        calls: BTreeMap::new(),
-        last_call: 0,
-        subscriptions: Vec::new(),
-        outbox: Vec::new(),
-    };
+    let mut bridge = Bridge::new(&request, &route, &accepted);
     let mut uplink = Uplink::new(&request, route, accepted).await.ok()?;
     if bridge.chain.is_some() {
         uplink.queue(bridge.subscription_list());
@@ -144,6 +136,18 @@ pub(super) async fn serve(
 }
 
 impl Bridge {
+    fn new(request: &Arc<Forwarded>, route: &Route, accepted: &reqwest::Response) -> Self {
+        Self {
+            request: Arc::clone(request),
+            cluster: route.cluster,
+            chain: accepted.headers().get(wire::CHAIN).cloned(),
+            calls: BTreeMap::new(),
+            last_call: 0,
+            subscriptions: Vec::new(),
+            outbox: Vec::new(),
+        }
+    }
+
     fn subscription_list(&self) -> Bytes {
         let list: Vec<_> = self
             .subscriptions

@@ -129,7 +129,7 @@ impl Uplink {
             match self.poll_receive(context) {
                 Poll::Pending if had_unsent && !self.has_unsent() => Poll::Ready(Ok(None)),
                 Poll::Pending => self.lost.poll_unpin(context).map(|()| Err(End::MemberLost)),
-                received => received.map_ok(Some),
+                received @ Poll::Ready(_) => received.map_ok(Some),
             }
         })
         .await

@@ -92,7 +92,7 @@ pub(super) async fn respond(
         {
             // A relayed socket would also end with this member.
             Ok(Some(_)) if finds_owner && websocket::is_upgrade(&request) => {
-                refused = misdirected()
+                refused = misdirected();
             }
             Err(_) if finds_owner => refused = misdirected(),
             Ok(Some(peer)) => {
@@ -106,6 +106,17 @@ pub(super) async fn respond(
             Err(error) => refused = Some(error.into()),
         }
     }
+    Ok(respond_here(request, caller, refused, shared, link).await)
+}
+
+/// Serves a request that is not relayed, or sends its refusal, with the headers for web pages.
+async fn respond_here(
+    request: Request<Incoming>,
+    caller: Caller,
+    refused: Option<Response<Parts>>,
+    shared: &Arc<Shared>,
+    link: &Arc<Link>,
+) -> Response<ResponseBody> {
     let (client, is_own_page) = (caller.client, caller.is_quiet);
     let origin = request.headers().get(header::ORIGIN).cloned();
     let preflight = *request.method() == Method::OPTIONS;
@@ -132,7 +143,7 @@ pub(super) async fn respond(
     if cors::allow_origin(headers, origin, &shared.origins, is_own_page) && preflight {
         cors::allow_preflight(headers, wanted);
     }
-    Ok(response)
+    response
 }
 
 async fn serve_backup(

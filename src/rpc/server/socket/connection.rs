@@ -139,6 +139,7 @@ pub(crate) async fn close(transport: impl Transport, end: &End) {
 }
 
 /// Runs the connection's loop. Returns why it ended, if that can still be sent to the client.
+#[expect(clippy::too_many_lines, reason = "the order of all branches matters")]
 async fn exchange<T: Transport>(
     mut transport: T,
     endpoint: &Endpoint,
