@@ -223,7 +223,7 @@ fn convert(option: &GanacheOption, text: &str, is_version_6: bool) -> Option<Str
         _ if text.is_empty() => return None,
         "chain.networkId" => decimal(text).parse::<u64>().ok()?.to_string(),
         "miner.blockTime" => interval(&decimal(text)),
-        "wallet.accounts" if let Some((key, wei)) = text.split_once(',') => {
+        "wallet.accounts" if let [key, wei, ..] = text.split(',').collect::<Vec<_>>()[..] => {
             format!("{},{}", key.trim().to_lowercase(), decimal(wei))
         }
         // ganache 6 appends an account's index to the text, so a final 0 becomes a leading zero.
