@@ -3,7 +3,7 @@
 'use strict';
 
 const { isTracing, startTracing, warnOfOtherNetwork } = require('./lib/call-trees.cjs');
-const { HardhatChain } = require('./lib/hardhat/chain.cjs');
+const { HardhatChain, serveNextChain } = require('./lib/hardhat/chain.cjs');
 const { TESTING, watchMocha } = require('./lib/hardhat/failed-tests.cjs');
 const { decodeLogs, replaceNetwork } = require('./lib/hardhat/internals2.cjs');
 const { isOff, readPluginOptions } = require('./lib/hardhat/options.cjs');
@@ -56,6 +56,10 @@ extendConfig((/** @type {any} */ config, /** @type {any} */ userConfig) => {
     watchTests(flags.pralineTrace);
     if (hre.network.name !== 'hardhat') warnOfOtherNetwork(hre.network.name);
     return withReports(flags, project(), () => runSuper());
+  });
+  task('node').setAction((/** @type {any[]} */ ...[, , runSuper]) => {
+    serveNextChain();
+    return runSuper();
   });
 });
 extendEnvironment((/** @type {any} */ environment) => (hre = environment));

@@ -3,7 +3,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { isTracing, startTracing, warnOfOtherNetwork } from './lib/call-trees.cjs';
-import { HardhatChain } from './lib/hardhat/chain.cjs';
+import { HardhatChain, serveNextChain } from './lib/hardhat/chain.cjs';
 import { TESTING, watchMocha, watchNodeTest } from './lib/hardhat/failed-tests.cjs';
 import { isOff, readPluginOptions } from './lib/hardhat/options.cjs';
 import { FLAGS, withReports } from './lib/hardhat/reports.cjs';
@@ -161,6 +161,12 @@ async function extendRunners(/** @type {unknown} */ _, /** @type {any} */ hre) {
   }
 }
 
+/** @type {Action} */
+function runNode(flags, _, runSuper) {
+  serveNextChain();
+  return runSuper(flags);
+}
+
 /** Hardhat takes hooks and actions as modules that it imports when it needs them. */
 const lazy = (/** @type {Function} */ value) => async () => ({ default: value });
 
@@ -171,5 +177,5 @@ export default {
   id: 'praline',
   npmPackage: 'praline-node',
   hookHandlers: { network: lazy(networkHooks), hre: lazy(async () => ({ created: extendRunners })) },
-  tasks: [test.setAction(lazy(runAllTests)).build()],
+  tasks: [test.setAction(lazy(runAllTests)).build(), overrideTask('node').setAction(lazy(runNode)).build()],
 };

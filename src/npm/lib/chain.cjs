@@ -5,6 +5,7 @@
 const { writeFileSync } = require('node:fs');
 const { join } = require('node:path');
 const { bridge } = require('./bridge.cjs');
+const { storageFlags } = require('./branch-flags.cjs');
 const { configText, keepClock, makeKeys, recall, remember } = require('./config.cjs');
 const { defaultsBeside, flagValue, isGanache, isLikeGanache } = require('./defaults.cjs');
 const { NodeProcess, makeFolder, removeFolder } = require('./node-process.cjs');
@@ -110,7 +111,7 @@ class Chain {
     const member = { rpc: `127.0.0.1:${port}`, peer: '127.0.0.1:0', ...this.keys[0] };
     writeFileSync(file, configText(this.read, [member]), { mode: 0o600 });
     const args = ['--config', file, '--host', host === 'localhost' ? '127.0.0.1' : host];
-    args.push(...(local.dbPath ? ['--data-dir', String(local.dbPath)] : ['--ephemeral']));
+    args.push(...(local.dbPath ? ['--data-dir', String(local.dbPath)] : storageFlags(flags)));
     args.push(...flags);
     // Unlike a flag, a variable conflicts with no flag that sets the accounts.
     const env = !hasPhrase && !memory.mnemonic && isGanache(flags) ? { PRALINE_MNEMONIC_RANDOM: '12' } : {};

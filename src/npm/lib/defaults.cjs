@@ -34,7 +34,7 @@ const isGanache = (flags) => flagValue(flags, ['--like']) === undefined || isLik
 const isLikeGanache = (flags) => /^ganache(-6)?$/.test(flagValue(flags, ['--like']) ?? '');
 
 /** The options and the flags with which a chain continues an earlier one. */
-const WITH_HISTORY = /^(database\.dbPath|fork\.(url|provider)|state\.(file|load)|chain\.genesis|-f$|--(fork|rpc-url|state|load-state|init|genesis|import))/;
+const WITH_HISTORY = /^(database\.dbPath|fork\.(url|provider)|state\.(file|load)|chain\.genesis|-f$|--(fork|rpc-url|state|load-state|init|genesis|import|restore|data-dir|db))/;
 const hasHistory = (/** @type {string[]} */ words) => words.some((word) => WITH_HISTORY.test(word));
 
 /**

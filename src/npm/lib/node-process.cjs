@@ -1,4 +1,4 @@
-// Starts and stops a process of the program, which never outlives this one.
+// Starts and stops a process of the program, which outlives this one only to write a dump.
 //
 // On an ordinary exit this process kills it. After a SIGKILL of this process the pipe on its standard input breaks, and then it
 // stops by itself, as on SIGTERM.
@@ -74,7 +74,8 @@ class NodeProcess {
       stdio: ['pipe', 'pipe', 'pipe'],
       env: { ...environment, ...env, ...variables, PRALINE_EXIT_WITH_STDIN: 'true' },
     });
-    running.add(this.child);
+    // The end of its input stops a node in good order, so that it still writes its dump.
+    if (!args.some((word) => /^--(dump-)?state(=|$)/.test(word))) running.add(this.child);
     this.child.stdin.on('error', () => {});
     this.marks = new OutputMarks(this.child);
     let errors = '';

@@ -105,8 +105,9 @@ class Provider extends Emitter {
    * @param isSequential whether reads, too, wait for all earlier requests
    * @param logged returns a promise that resolves when the logger has the node's lines so far
    * @param hasBufferStack whether the stack of a step has buffers, as in ganache's older versions
+   * @param origin the `Origin` header of the socket
    */
-  constructor({ start, stop, options, initialAccounts, delaysEvents = true, isLikeGanache = false, hasBufferStack = false, isSequential = false, logged = async () => {} }) {
+  constructor({ start, stop, options, initialAccounts, delaysEvents = true, isLikeGanache = false, hasBufferStack = false, isSequential = false, logged = async () => {}, origin = '' }) {
     super();
     Object.assign(this, { _start: start, _stop: stop, _options: options, _initialAccounts: initialAccounts });
     this._connection = undefined;
@@ -117,6 +118,7 @@ class Provider extends Emitter {
     this._missedHeads = new MissedHeads((method, ...params) => this._perform(method, params), (message) => this._receive(message));
     this._isSequential = isSequential;
     this._logged = logged;
+    this._origin = origin;
     this._lastWrite = undefined;
     // Programs pass this method on without its object.
     this.disconnect = this.disconnect.bind(this);
@@ -147,7 +149,7 @@ class Provider extends Emitter {
 
   async _open() {
     const address = await this._start();
-    const socket = new WebSocket(`ws://${address}`, { perMessageDeflate: false, maxPayload: 0 });
+    const socket = new WebSocket(`ws://${address}`, { perMessageDeflate: false, maxPayload: 0, origin: this._origin });
     await new Promise((resolve, reject) => {
       socket.once('open', resolve);
       socket.once('error', (error) => {

@@ -9,7 +9,10 @@ use crate::{
 };
 use praline_chain::{block::BlockRecord, evm::trace::tree::TreeStyle};
 use praline_rpc::{Narrator, OnRequest, Print, RequestLog, Traces, TransactionReport, Trees};
-use std::sync::Arc;
+use std::sync::{
+    Arc,
+    atomic::{AtomicBool, Ordering::Relaxed},
+};
 
 /// The selected output beside blocks and the names of requests.
 #[derive(Clone, Copy, Debug, Default)]
@@ -50,6 +53,7 @@ pub(super) struct NodeOutput {
     printer: Printer,
     node: Option<String>,
     branch: Option<String>,
+    is_muted: Arc<AtomicBool>,
     output: Output,
 }
 
@@ -64,14 +68,19 @@ impl NodeOutput {
             printer: printer.clone(),
             node: (config.members.len() > 1).then(|| name.to_owned()),
             branch: None,
+            is_muted: Arc::default(),
             output,
         }
     }
 
-    fn origin(&self) -> Origin<'_> {
-        Origin {
+    /// Prints something about the chain, unless a client has switched that off.
+    fn print(&self, write: impl FnOnce(&Printer, Origin<'_>)) {
+        let origin = Origin {
             node: self.node.as_deref(),
             branch: self.branch.as_deref(),
+        };
+        if !self.is_muted.load(Relaxed) {
+            write(&self.printer, origin);
         }
     }
 
@@ -86,14 +95,14 @@ impl NodeOutput {
             return None;
         }
         let node = self.clone();
-        let print = move |line: &str| node.printer.console(node.node.as_deref(), line);
+        let print = move |line: &str| Narrator::console(&node, line);
         Some(Print(Arc::new(print)))
     }
 
     /// Returns the printer of Solidity stack traces.
     pub(super) fn stack_traces(&self) -> Option<Print> {
         let node = self.clone();
-        let print = move |text: &str| node.printer.trace(node.node.as_deref(), text);
+        let print = move |text: &str| node.trace(text);
         (self.printer.format() != Format::Quiet).then(|| Print(Arc::new(print)))
     }
 
@@ -105,7 +114,7 @@ impl NodeOutput {
             return None;
         }
         let node = self.clone();
-        let print = move |text: &str| node.printer.trace(node.node.as_deref(), text);
+        let print = move |text: &str| node.trace(text);
         Some(Traces {
             print: Print(Arc::new(print)),
             trees,
@@ -116,7 +125,7 @@ impl NodeOutput {
 
 impl RequestLog for NodeOutput {
     fn called(&self, method: &str) {
-        self.printer.request_of(self.origin(), method);
+        self.print(|printer, origin| printer.request_of(origin, method));
     }
 
     fn wants_bodies(&self) -> bool {
@@ -124,11 +133,13 @@ impl RequestLog for NodeOutput {
     }
 
     fn answered(&self, method: &str, params: &str, response: &str) {
-        (self.printer).bodies_of(self.origin(), (method, params), response);
+        self.print(|printer, origin| printer.bodies_of(origin, (method, params), response));
     }
 
     fn failed(&self, method: &str, params: &str, message: &str) {
-        (self.printer).failed_request_of(self.origin(), (method, params), message, None);
+        self.print(|printer, origin| {
+            printer.failed_request_of(origin, (method, params), message, None)
+        });
     }
 
     fn narrator(&self) -> Option<Arc<dyn Narrator>> {
@@ -141,10 +152,17 @@ impl RequestLog for NodeOutput {
 
 impl Narrator for NodeOutput {
     fn of_branch(&self, name: &str) -> Arc<dyn Narrator> {
+        // The name only serves to tell a branch's lines from those of its parent.
+        let is_muted = self.is_muted.load(Relaxed);
         Arc::new(Self {
-            branch: Some(name.to_owned()),
+            branch: (!is_muted || self.printer.format() == Format::Json).then(|| name.to_owned()),
+            is_muted: Arc::new(is_muted.into()),
             ..self.clone()
         })
+    }
+
+    fn set_muted(&self, is_muted: bool) {
+        self.is_muted.store(is_muted, Relaxed);
     }
 
     /// In JSON, `console` and `trace` are events of their own.
@@ -157,23 +175,25 @@ impl Narrator for NodeOutput {
     }
 
     fn console(&self, line: &str) {
-        self.printer.console_of(self.origin(), line);
+        self.print(|printer, origin| printer.console_of(origin, line));
     }
 
     fn trace(&self, text: &str) {
-        self.printer.trace_of(self.origin(), text);
+        self.print(|printer, origin| printer.trace_of(origin, text));
     }
 
     fn block(&self, block: &BlockRecord, transactions: &[TransactionReport]) {
-        self.printer.block_of(self.origin(), block, transactions);
+        self.print(|printer, origin| printer.block_of(origin, block, transactions));
     }
 
     fn removed(&self, blocks: &[Arc<BlockRecord>]) {
-        self.printer.removed_of(self.origin(), blocks);
+        self.print(|printer, origin| printer.removed_of(origin, blocks));
     }
 
     fn explained(&self, method: &str, params: &str, message: &str, explanation: &str) {
         let request = (method, params);
-        (self.printer).failed_request_of(self.origin(), request, message, Some(explanation));
+        self.print(|printer, origin| {
+            printer.failed_request_of(origin, request, message, Some(explanation))
+        });
     }
 }

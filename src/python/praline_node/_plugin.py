@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import shutil
+import warnings
 from collections.abc import Callable, Generator, Iterator
 from functools import partial
 from pathlib import Path
@@ -19,6 +20,10 @@ if TYPE_CHECKING:
 
     from ._chain import Chain
     from ._provider import PralineProvider
+
+# These options save, prune or serve the main chain.
+OF_MAIN_CHAIN = ["data_dir", "db", "state", "dump_state", "state_interval", "preserve_historical_states", "port"]
+OF_MAIN_CHAIN += ["keep_wallets", "keep_history", "prune_wait", "prune_history", "transaction_block_keeper"]
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -52,6 +57,13 @@ def praline_options() -> dict[str, Any]:
 @pytest.fixture(scope="session")
 def _praline_provider(praline_options: dict[str, Any]) -> Iterator[PralineProvider]:
     from ._provider import PralineProvider
+
+    # A suite that turns warnings into errors must keep passing.
+    with warnings.catch_warnings():
+        warnings.simplefilter("always")
+        for name in filter(praline_options.get, OF_MAIN_CHAIN):
+            text = f"`{name}` applies to the node's main chain, and not to the temporary branches on which tests run"
+            warnings.warn(text, stacklevel=1)
 
     with PralineProvider(**praline_options) as provider:
         yield provider

@@ -1,14 +1,14 @@
-// Stands in for one chain of Hardhat's network: a branch of a node, on one socket.
+// Stands in for one chain of Hardhat's network: a branch, or the main chain for `hardhat node`.
 
 'use strict';
 
 const { EventEmitter } = require('node:events');
+const { SAVING, among } = require('../branch-flags.cjs');
 const { hasHistory } = require('../defaults.cjs');
 const { ChainError, SolidityError, hardhatError } = require('./errors.cjs');
 const { afterRequest, beforeRequest, saveFailures } = require('./failed-tests.cjs');
-const { noteRequest, setLogging } = require('./log.cjs');
-const { branchFor, providerAt } = require('./nodes.cjs');
-const { chosenDate, configOf, warn } = require('./settings.cjs');
+const { branchFor, flagsForTests, logged, ownNodeFor, providerAt } = require('./nodes.cjs');
+const { chosenDate, configOf, intervalOf, warn } = require('./settings.cjs');
 const { ConsolePrinter, hex, warnOfLostLogs } = require('./traces.cjs');
 
 /**
@@ -19,6 +19,11 @@ const { ConsolePrinter, hex, warnOfLostLogs } = require('./traces.cjs');
  * @property {string[]} flags the user's further flags for nodes
  * @property {(inputs: Buffer[]) => Promise<string[]>} decodeLogs Hardhat's decoder of `console.log`
  * @property {object} [failure] the fields in which a failed execution's error differs from Hardhat 3's
+ *
+ * @typedef {object} Place where a chain runs
+ * @property {string} address
+ * @property {ReturnType<typeof providerAt>} provider
+ * @property {() => Promise<unknown>} end deletes the branch, or stops the node
  */
 
 /** Methods that only Hardhat's own tasks call, with their results. The node reads compilations by itself. */
@@ -28,13 +33,18 @@ const STEADY = new Set(['eth_chainId', 'eth_accounts', 'net_version', 'web3_clie
 /** A subscription would be quicker, but would get a message for each block of a long `hardhat_mine`. */
 const POOL_POLL_MS = 200;
 
+/** Whether the task `node` has begun, and has no chain yet. */
+let isNextServed = false;
+const serveNextChain = () => void (isNextServed = true);
+
 /** An EIP-1193 provider with the events of Hardhat's. The first request starts it. */
 class HardhatChain extends EventEmitter {
   #name;
   #network;
   #project;
-  /** @type {{name: string, address: string, provider: ReturnType<typeof providerAt>, printer: ConsolePrinter} | undefined} */
-  #branch;
+  /** @type {(Place & {quiet: Place['provider'], printer: ConsolePrinter}) | undefined} */
+  #place;
+  #isServed = false;
   /** @type {Promise<unknown>} */
   #last = Promise.resolve();
   #steady = new Map();
@@ -70,7 +80,7 @@ class HardhatChain extends EventEmitter {
     if (isOn) warn("hardhat-tracer gets no traces, because it needs Hardhat's own EVM. Run with PRALINE_HARDHAT=off to use it, or pass --praline-trace instead");
   }
 
-  /** Deletes the branch. */
+  /** Ends the chain. */
   close() {
     return this.#inTurn(() => saveFailures().then(() => this.#leave()));
   }
@@ -86,26 +96,22 @@ class HardhatChain extends EventEmitter {
     return result;
   }
 
-  /** @type {(method: string, params: unknown[], isOwn: boolean) => Promise<any>} */
-  #send(method, params, isOwn) {
-    const { name, provider } = /** @type {any} */ (this.#branch);
-    noteRequest(name, method, isOwn);
-    return provider.request({ method, params });
-  }
-
-  /** @type {import('./errors.cjs').Call} A request of the plugin itself. */
-  #call = (method, ...params) => this.#send(method, params, true);
+  /** @type {import('./errors.cjs').Call} A request of the plugin itself, which is not printed. */
+  #call = (method, ...params) => {
+    const { provider, quiet } = /** @type {any} */ (this.#place);
+    return (logged.has(this) ? quiet : provider).request({ method, params });
+  };
 
   /** @type {(method: string, params: any[]) => Promise<any>} */
   async #answer(method, params) {
     if (ANSWERS.has(method)) return ANSWERS.get(method);
     await beforeRequest(method);
     if (method === 'hardhat_reset') return this.#reset(params[0]?.forking);
-    const { name, printer } = this.#branch ?? (await this.#enter(this.#network.forking));
+    const { provider, printer } = this.#place ?? (await this.#enter(this.#network.forking));
     if (this.#steady.has(method)) return JSON.parse(this.#steady.get(method));
     let result;
     try {
-      result = await this.#send(method, params, false);
+      result = await provider.request({ method, params });
     } catch (refusal) {
       const error = await hardhatError(this.#call, method, params, /** @type {any} */ (refusal));
       await afterRequest(this.#call, method, params, { hash: /** @type {SolidityError} */ (error).transactionHash, hasFailed: true });
@@ -116,7 +122,7 @@ class HardhatChain extends EventEmitter {
     }
     if (STEADY.has(method)) this.#steady.set(method, JSON.stringify(result));
     else if (!method.startsWith('eth_')) this.#steady.clear();
-    if (method === 'hardhat_setLoggingEnabled') this.#log(name, params[0]);
+    if (method === 'hardhat_setLoggingEnabled') this.#setLogging(params[0]);
     if (method === 'evm_revert') this.emit('hardhatNetworkRevertSnapshot');
     await afterRequest(this.#call, method, params, { hash: result?.transactionHash ?? result });
     await printer.after(method, params, { hash: result });
@@ -124,65 +130,106 @@ class HardhatChain extends EventEmitter {
     return result;
   }
 
-  /** @type {(branch: string, isOn: boolean) => void} */
-  #log(branch, isOn) {
+  #setLogging(/** @type {boolean} */ isOn) {
     this.#network.loggingEnabled = isOn;
-    setLogging(branch, isOn);
+    logged[isOn ? 'add' : 'delete'](this);
   }
 
-  /** Moves to a new branch. If that fails, the present one stays. */
+  /** Moves to a new chain. If that fails, the present one stays. */
   async #enter(/** @type {Network | undefined} */ forking) {
+    this.#isServed ||= isNextServed;
+    isNextServed = false;
+
     const { paths, flags, decodeLogs } = this.#project;
-    const block = forking?.enabled ? forking.blockNumber?.toString() : undefined;
-    const config = configOf({ ...this.#network, forking }, paths);
-    const made = await branchFor({ name: this.#name, config, flags, root: paths.root, block });
-    const provider = providerAt(`${made.address}/branch/${made.name}`);
-    // The node's own chain is at the block and the time of its first order.
-    const date = chosenDate(this.#network);
-    if (forking?.enabled && !made.isFirst && (block === undefined || block !== made.block)) {
-      await provider.send('hardhat_reset', [{ forking: { blockNumber: block && hex(BigInt(block)) } }]);
-    } else if (!forking?.enabled && !hasHistory(flags)) {
-      await provider.send('hardhat_reset');
-    } else if (!forking?.enabled && date !== undefined) {
-      await provider.send('evm_setTime', [date]);
-    }
-    provider.on('message', (message) => {
+    const order = {
+      name: this.#name,
+      config: configOf({ ...this.#network, forking }, paths, !this.#isServed),
+      flags: this.#isServed ? flags : flagsForTests(flags, paths.root),
+      root: paths.root,
+      block: forking?.enabled ? forking.blockNumber?.toString() : undefined,
+    };
+    const place = await (this.#isServed ? this.#startNode(order) : this.#makeBranch(order, forking?.enabled));
+    place.provider.on('message', (message) => {
       this.emit('notification', message.data);
       this.emit('message', message);
     });
+
     await this.#leave();
-    this.#log(made.name, this.#network.loggingEnabled);
-    return (this.#branch = { name: made.name, address: made.address, provider, printer: new ConsolePrinter(this.#call, decodeLogs) });
+    this.#setLogging(this.#network.loggingEnabled);
+    if (this.#network.loggingEnabled) await place.provider.send('hardhat_setLoggingEnabled', [true]);
+    return (this.#place = { ...place, quiet: providerAt(place.address, true), printer: new ConsolePrinter(this.#call, decodeLogs) });
+  }
+
+  /** @type {(order: import('./nodes.cjs').Order) => Promise<Place>} */
+  async #startNode(order) {
+    const node = await ownNodeFor(order);
+    console.log(`Praline's block explorer is at http://${node.address}`);
+    const end = () => node.provider.disconnect().then(() => node.process.stop());
+    return { address: node.address, provider: providerAt(node.address), end };
+  }
+
+  /** @type {(order: import('./nodes.cjs').Order, isFork: boolean) => Promise<Place>} */
+  async #makeBranch(order, isFork) {
+    const { block, flags } = order;
+    const made = await branchFor(order);
+    const address = `${made.address}/branch/${made.name}`;
+    const provider = providerAt(address);
+
+    // The node's own chain is at the block and the time of its first order.
+    const date = chosenDate(this.#network);
+    if (isFork && !made.isFirst && (block === undefined || block !== made.block)) {
+      await provider.send('hardhat_reset', [{ forking: { blockNumber: block && hex(BigInt(block)) } }]);
+    } else if (!isFork && !hasHistory(flags)) {
+      await provider.send('hardhat_reset');
+    } else if (!isFork && date !== undefined) {
+      await provider.send('evm_setTime', [date]);
+    }
+
+    const interval = intervalOf(this.#network);
+    if (interval > 0 && among(flags, ['-b', '--block-time', '--no-mining']).length === 0) {
+      await provider.send('evm_setIntervalMining', [interval]);
+    }
+
+    const end = () => {
+      const node = providerAt(made.address);
+      return node.request({ method: 'branch_delete', params: [made.name] }).finally(() => node.disconnect());
+    };
+    return { address, provider, end };
   }
 
   /** While transactions wait, prints the `console.log` of blocks that no request mines, such as those of an interval. */
   #watchPool() {
-    if (this.#poolTimer || !this.#branch?.printer.isWaiting) return;
+    if (this.#poolTimer || !this.#place?.printer.isWaiting) return;
     const look = async () => {
       this.#poolTimer = undefined;
-      await this.#branch?.printer.printMined();
+      await this.#place?.printer.printMined();
       this.#watchPool();
     };
     this.#poolTimer = setTimeout(() => this.#inTurn(look).catch(warnOfLostLogs), POOL_POLL_MS).unref();
   }
 
   async #leave() {
-    if (!this.#branch) return;
-    const { name, address, provider } = this.#branch;
-    this.#branch = undefined;
+    if (!this.#place) return;
+    const { provider, quiet, end } = this.#place;
+    this.#place = undefined;
     this.#steady.clear();
-    setLogging(name, false);
-    await provider.disconnect();
-    const node = providerAt(address);
-    await node.request({ method: 'branch_delete', params: [name] }).finally(() => node.disconnect());
+    logged.delete(this);
+    await Promise.all([provider.disconnect(), quiet.disconnect()]);
+    await end();
   }
 
   /** As in Hardhat, a reset without `forking` leaves a fork. */
   async #reset(/** @type {Network | undefined} */ forking) {
-    await this.#enter(forking && { ...forking, enabled: true, url: forking.jsonRpcUrl });
+    // A second node could not share the files or the port of the first one.
+    if (this.#isServed && this.#place && among(this.#project.flags, [...SAVING, '--port', '-p', '--ipc']).length > 0) {
+      await this.#place.provider.send('hardhat_reset', [{ forking }]);
+      this.#steady.clear();
+    } else {
+      await this.#enter(forking && { ...forking, enabled: true, url: forking.jsonRpcUrl });
+    }
     this.emit('hardhatNetworkReset');
     return true;
   }
 }
 
-module.exports = { HardhatChain };
+module.exports = { HardhatChain, serveNextChain };

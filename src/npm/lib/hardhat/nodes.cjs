@@ -1,17 +1,18 @@
-// Starts one private node for each config, which ends with this process.
+// Starts one private node for each config, which ends with this process. Tests get branches of it,
+// and `hardhat node` gets the main chain of a node of its own.
 //
 // While a run is measured, the process of its task starts the nodes of the workers, too, so that the counts outlive them.
 
 'use strict';
 
 const { writeFileSync } = require('node:fs');
-const { join } = require('node:path');
+const { join, resolve } = require('node:path');
 const { createInterface } = require('node:readline');
+const { SAVING, among, branchWarnings, storageFlags, withoutSaving } = require('../branch-flags.cjs');
 const { bridge } = require('../bridge.cjs');
 const { NodeProcess, makeFolder, removeFolder } = require('../node-process.cjs');
 const { Provider } = require('../provider.cjs');
 const { privatePath } = require('../secrets.cjs');
-const { printLine } = require('./log.cjs');
 const { warn } = require('./settings.cjs');
 
 /** The variable with the URL at which workers ask for a node. */
@@ -34,9 +35,17 @@ const plain = { nodes: new Map(), flags: [] };
 /** @type {Group | undefined} */
 let measured;
 
-/** Returns a provider of a node or a branch that runs. */
-const providerAt = (/** @type {string} */ address) =>
-  new Provider({ start: async () => address, stop() {}, options() {}, initialAccounts() {}, delaysEvents: false });
+/** @type {Set<object>} The chains with `loggingEnabled`. Without any, no node's output is shown. */
+const logged = new Set();
+
+/**
+ * Returns a provider of a node or a branch that runs. A node prints no request of its own origin.
+ * @type {(address: string, isQuiet?: boolean) => Provider}
+ */
+function providerAt(address, isQuiet = false) {
+  const origin = isQuiet ? new URL(`http://${address}`).origin : '';
+  return new Provider({ start: async () => address, stop() {}, options() {}, initialAccounts() {}, delaysEvents: false, origin });
+}
 
 /** @type {(order: Order, flags: string[]) => Promise<Node>} */
 async function start({ name, config, flags, root, block }, shared) {
@@ -44,16 +53,50 @@ async function start({ name, config, flags, root, block }, shared) {
   try {
     const file = join(folder, 'config.toml');
     writeFileSync(file, config, { mode: 0o600 });
-    const args = ['--config', file, '--nodes', '1', '--port', '0', '--ephemeral', '--disable-console-log', ...shared, ...flags];
+    const args = ['--config', file, '--nodes', '1', '--port', '0', ...storageFlags(flags), '--disable-console-log', ...shared, ...flags];
     if (block !== undefined) args.push('--fork-block-number', block);
-    const child = new NodeProcess(args, { cwd: root, onLine: printLine, path: privatePath(flags) });
+    const child = new NodeProcess(args, { cwd: root, onLine: (line) => logged.size > 0 && console.log(line), path: privatePath(flags) });
     createInterface(child.child.stderr).on('line', (line) => line.startsWith('Warning: ') && warn(line.replace('Warning: ', '')));
     const address = await child.started;
     child.hold(false);
-    return { name, address, block, process: child, provider: providerAt(address) };
+    const provider = providerAt(address, true);
+    if (among(flags, ['--log-file']).length === 0) await provider.send('hardhat_setLoggingEnabled', [false]);
+    return { name, address, block, process: child, provider };
   } finally {
     removeFolder(folder);
   }
+}
+
+/**
+ * Starts the node of `hardhat node`. A signal ends Hardhat only once the node has saved its chain.
+ * @param {Order} order
+ */
+async function ownNodeFor(order) {
+  const node = await start(order, measured?.flags ?? []);
+  measured?.nodes.set(node.address, Promise.resolve(node));
+  for (const signal of among(order.flags, SAVING).length > 0 ? ['SIGINT', 'SIGTERM'] : []) {
+    const stop = async () => {
+      const { code, errors } = await node.process.stop();
+      if (code) console.error(errors);
+      process.off(signal, stop);
+      if (process.listenerCount(signal) === 0) process.kill(process.pid, signal);
+    };
+    process.on(signal, stop);
+  }
+  return node;
+}
+
+/**
+ * Returns the flags of a node for tests, which share their config with `hardhat node`.
+ * @type {(flags: string[], root: string) => string[]}
+ */
+function flagsForTests(flags, root) {
+  for (const name of among(flags, SAVING)) {
+    warn(`only \`hardhat node\` saves anything with \`${name}\`, because tests and scripts run on a temporary chain`);
+  }
+  const kept = withoutSaving(flags, (path) => resolve(root, path));
+  branchWarnings(kept).forEach(warn);
+  return kept;
 }
 
 /**
@@ -101,4 +144,4 @@ async function withNodes(flags, action) {
   }
 }
 
-module.exports = { branchFor, providerAt, withNodes };
+module.exports = { branchFor, flagsForTests, logged, ownNodeFor, providerAt, withNodes };

@@ -51,6 +51,12 @@ function chosenDate(/** @type {Network} */ { initialDate }) {
   return ms >= Math.floor(performance.timeOrigin) - 1000 && ms <= Date.now() ? undefined : Math.floor(ms / 1000);
 }
 
+/** Returns the time between two blocks in milliseconds, or 0. */
+function intervalOf(/** @type {Network} */ { mining }) {
+  const [shortest, longest = shortest] = [mining.interval].flat();
+  return Math.round((shortest + longest) / 2);
+}
+
 /** Keys by their mnemonic and path. A derivation takes longer than a branch. */
 const derived = new Map();
 
@@ -79,8 +85,9 @@ const defined = (entries) => Object.fromEntries(Object.entries(entries).filter((
  * Returns the text of a node's config. It lacks the block of a fork, so that forks of one network share a node.
  * @param {Network} network
  * @param {Paths} paths
+ * @param {boolean} [isParent] whether only branches are used, so that the main chain must not move
  */
-function configOf(network, paths) {
+function configOf(network, paths, isParent = false) {
   for (const [name, [isSet, instead]] of Object.entries(UNPASSED)) {
     if (isSet(network)) warn(`the setting \`${name}\` is not passed to the node: ${instead}`);
   }
@@ -91,7 +98,6 @@ function configOf(network, paths) {
   const gasLimit = network.blockGasLimit || undefined;
   const size = network.allowUnlimitedContractSize ? 'none' : undefined;
   const date = chosenDate(network);
-  const [shortest, longest = shortest] = [mining.interval].flat();
   const start = forking?.enabled
     ? {}
     : { chain_id: chainId, network_id: networkId, hardfork, gas_limit: gasLimit, base_fee: initialBaseFeePerGas, genesis_timestamp: date };
@@ -109,7 +115,7 @@ function configOf(network, paths) {
     }),
     mining: {
       automine: mining.auto,
-      interval_ms: Math.round((shortest + longest) / 2),
+      interval_ms: isParent ? 0 : intervalOf(network),
       order: mining.mempool.order === 'fifo' ? 'fifo' : 'fees',
       share_timestamps: Boolean(network.allowBlocksWithSameTimestamp),
     },
@@ -141,4 +147,4 @@ function configOf(network, paths) {
   return configText({ config, accounts: accountsOf(network) }, []);
 }
 
-module.exports = { chosenDate, configOf, warn };
+module.exports = { chosenDate, configOf, intervalOf, warn };

@@ -61,6 +61,10 @@ pub trait Narrator: RequestLog {
         false
     }
 
+    /// Switches the reports about this chain off or on.
+    #[doc(hidden)]
+    fn set_muted(&self, _is_muted: bool) {}
+
     /// Reports a line of a call's `console.log`.
     fn console(&self, line: &str);
 

@@ -195,8 +195,13 @@ async fn drop_transactions_of(call: Call, address: Address) -> RpcResult {
     call.done(Cheat::DropTransactionsOf { address }).await
 }
 
-/// A no-op, so that helper libraries work. Logging is configured at startup.
-async fn set_logging(call: Call, _enabled: bool) -> RpcResult {
+/// Switches this node's output about the chain. Other machines must not hide their requests.
+async fn set_logging(call: Call, enabled: bool) -> RpcResult {
+    if let Some(narrator) = &call.printer.narrator
+        && call.caller.client == crate::context::access::Client::Local
+    {
+        narrator.set_muted(!enabled);
+    }
     Ok(call.nothing())
 }
 
