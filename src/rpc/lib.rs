@@ -34,6 +34,8 @@ mod testing;
 mod tests;
 
 pub use adapters::persona::Persona;
+#[doc(hidden)]
+pub use context::wallets::ClientMemory;
 pub use context::{
     access::Anonymous,
     host::Host,

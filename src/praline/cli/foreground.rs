@@ -221,6 +221,12 @@ async fn serve(
         continues_at: continued.map(|chain| chain.head().header.number),
     }
     .print_with(&nodes.config().local, &nodes.configured_chains(), printer);
+    if let Some(chain) = nodes.chain().filter(|_| nodes.config().local.keeps_wallets) {
+        let head = chain.head().header.number;
+        printer.text(format!(
+            "Keeping wallets working: the chain is at block {head}"
+        ));
+    }
     nodes.watch();
     let hold = |path| Instance::hold(path, urls).map_err(NodeError::io("write", path));
     let _held = instance.map(hold).transpose()?;

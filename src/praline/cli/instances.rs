@@ -54,15 +54,8 @@ fn file_error(path: &Path) -> impl FnOnce(io::Error) -> InstanceError {
 
 /// Returns the directory of the files, and creates it if necessary.
 fn instances_dir() -> Result<PathBuf, InstanceError> {
-    let absolute = |name: &str| {
-        let path = env::var_os(name).map(PathBuf::from);
-        path.filter(|path| path.is_absolute())
-    };
-    let state = absolute("XDG_STATE_HOME")
-        .or_else(|| absolute("HOME").map(|home| home.join(".local").join("state")))
-        .or_else(|| absolute("LOCALAPPDATA"))
-        .ok_or(InstanceError::NoHome)?;
-    let dir = state.join("praline").join("instances");
+    let state = crate::node::dir::user_state_dir().ok_or(InstanceError::NoHome)?;
+    let dir = state.join("instances");
     fs::create_dir_all(&dir).map_err(file_error(&dir))?;
     Ok(dir)
 }

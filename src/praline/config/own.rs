@@ -93,6 +93,7 @@ impl Config {
         let local = Arc::make_mut(&mut rules).local_mut();
         (local.shares_seconds, local.habits) = (self.local.shares_seconds, self.local.habits);
         local.chosen_base_fee = self.local.chosen_base_fee;
+        local.keeps_wallets = self.local.keeps_wallets;
         rules
     }
 

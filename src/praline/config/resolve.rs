@@ -55,6 +55,7 @@ pub(super) fn resolve(
     local.history = history(&file.storage);
     local.habits = habits(&file, &written, &origins)?;
     local.chosen_base_fee = chosen_base_fee(&file);
+    local.keeps_wallets = file.cluster.keep_wallets;
     local.measures = measures(file.measure, &origins)?;
     let server = file.server;
     if server

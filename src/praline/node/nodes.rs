@@ -64,6 +64,7 @@ pub(super) struct Shared {
     pub(super) printer: Printer,
     pub(super) output: Output,
     pub(super) reporter: super::watch::SharedReporter,
+    pub(super) client_memory: Option<Arc<praline_rpc::ClientMemory>>,
     /// The location of the data, if this process runs all members.
     pub(super) root: Option<DataRoot>,
     /// `None` until the config has its final accounts.
@@ -132,7 +133,11 @@ impl Shared {
         if let (Some(setup), Some(declared)) = (&mut member.rpc_parts, &self.declared) {
             setup.compared.clone_from(&declared.compared);
         }
-        member.serve().await
+        member.serve().await?;
+        if let Some((server, memory)) = member.rpc.as_ref().zip(self.client_memory.as_ref()) {
+            server.remember_clients(memory);
+        }
+        Ok(())
     }
 
     /// Starts a killed member. Its previous instance may release its files a moment after its end.

@@ -13,6 +13,7 @@ mod forking;
 mod import;
 mod kv;
 pub(crate) mod mine;
+mod nonce_gaps;
 mod panics;
 mod propose;
 mod prune;
@@ -113,6 +114,7 @@ pub(super) fn start(
         panics: Panics::default(),
         pruning: prune::LastCheck::default(),
         chaos: chaos::ChaosWork::default(),
+        nonce_gaps: nonce_gaps::NonceGaps::default(),
     };
     let running = AssertUnwindSafe(producer.run(queue)).catch_unwind();
     environment.spawn_producer(Box::pin(running.map(move |ended| {
@@ -163,6 +165,7 @@ struct Producer {
     panics: Panics,
     pruning: prune::LastCheck,
     chaos: chaos::ChaosWork,
+    nonce_gaps: nonce_gaps::NonceGaps,
 }
 
 impl Producer {
@@ -172,6 +175,7 @@ impl Producer {
             let changed = self.log.changed();
             self.follow_leadership().await;
             let timer = futures::future::select(self.next_timer(), self.prune_timer());
+            let timer = futures::future::select(timer, self.gap_timer());
             let full = self.in_flight.len() >= PIPELINE_MAX;
             let mut batch = Vec::new();
             if self.postponed.is_empty() {
@@ -220,7 +224,11 @@ impl Producer {
                 self.process(batch).await;
             }
             self.resume_mining().await;
-            let mined = AssertUnwindSafe(self.mine_on_time()).catch_unwind().await;
+            let timed_work = async {
+                self.close_nonce_gaps().await;
+                self.mine_on_time().await;
+            };
+            let mined = AssertUnwindSafe(timed_work).catch_unwind().await;
             self.recover(&[], mined);
             self.warn_of_lead(lead);
             self.prune_if_due().await;

@@ -32,6 +32,7 @@ use crate::{
 use exchange::Exchange;
 use futures::{FutureExt as _, future::BoxFuture};
 use persona::{OWN, Persona};
+use praline_chain::command::{Rule, SendRule};
 use praline_chain::{command::Outcome, spec::habits::Habits};
 
 /// A function that stands around a method.
@@ -97,6 +98,14 @@ async fn imitate(method: &Method, mut call: Call, params: Option<&str>) -> RpcRe
         .row(|persona| persona.rules, name)
         .unwrap_or(persona.send_rules)
         .into();
+    if SendRule::NeverWaits.is_in(&call.rules)
+        && name.starts_with("eth_sendRaw")
+        && call.keeps_wallets()
+    {
+        call.rules
+            .to_mut()
+            .retain(|rule| *rule != Rule::Send(SendRule::NeverWaits));
+    }
     let watch = failures::are_reported(&call).then(|| call.backend.watch_failures());
     let original = Exchange::new(method, call, params);
     let result = match persona.row(|persona| persona.translations, name) {

@@ -52,7 +52,7 @@ pub(crate) enum FilterKind {
 
 impl FilterKind {
     /// Returns the memory of its criteria.
-    fn bytes(&self) -> usize {
+    pub(super) fn bytes(&self) -> usize {
         match self {
             Self::Logs(criteria) => criteria.filter.bytes(),
             Self::Blocks | Self::Transactions => 0,

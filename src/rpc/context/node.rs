@@ -74,6 +74,7 @@ pub(crate) struct Node {
     pub(crate) acknowledged: parking_lot::Mutex<std::collections::VecDeque<B256>>,
     /// The origin at which this machine reaches the node's page, if it serves one.
     pub(crate) page_origin: std::sync::OnceLock<String>,
+    pub(crate) wallets: super::wallets::Wallets,
     pub(crate) on_request: OnRequest,
     /// The metrics of `GET /metrics`.
     #[cfg(feature = "server")]
@@ -125,6 +126,7 @@ impl Node {
             acknowledged: parking_lot::Mutex::default(),
             replays: Arc::default(),
             kept_failures: KeptFailures::default(),
+            wallets: super::wallets::Wallets::default(),
             page_origin: std::sync::OnceLock::new(),
             peers: None,
             is_isolated: tokio::sync::watch::Sender::default(),

@@ -156,6 +156,13 @@ impl Endpoint {
         let begun = context.node.host.uptime();
         let result = self.run(name, method, request, caller).await;
         let result = self.noted(method, result, caller);
+        if let Some(error) = result
+            .as_ref()
+            .err()
+            .filter(|_| cfg!(feature = "server") && !caller.is_quiet)
+        {
+            context.recognize_earlier_client(name, request.params.unwrap_or_default(), error);
+        }
         let explanation = result.as_ref().err().and_then(RpcError::explanation);
         let result =
             result.map_err(|error| adapters::styled_error(&context.node, error).without_tokens());

@@ -89,6 +89,12 @@ impl RpcServer {
         let config = &self.urls.main.node().rules.config;
         config.get_or_init(|| SharedConfig { copied, compared });
     }
+
+    /// Restores the filters of the previous run, and records what clients see of this one.
+    #[doc(hidden)]
+    pub fn remember_clients(&self, memory: &Arc<crate::ClientMemory>) {
+        memory.attach(self.urls.main.context());
+    }
 }
 
 /// Returns a server's access rules , as a config has them.

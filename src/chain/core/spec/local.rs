@@ -32,6 +32,9 @@ pub struct LocalOptions {
     /// The base fee that the user has chosen, in wei. It applies again after a dump is loaded.
     #[doc(hidden)]
     pub chosen_base_fee: Option<u64>,
+    /// Whether the main chain allows for clients that remember an earlier chain.
+    #[doc(hidden)]
+    pub keeps_wallets: bool,
 }
 
 /// What a node measures, with the files for the reports at its end. An empty path means no file.

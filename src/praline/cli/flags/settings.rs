@@ -170,6 +170,7 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
     ]),
     ("State", Of::Nodes, &[
         ("storage.ephemeral=false storage.data_dir", "--data-dir --db <DIR>", "Persist the chain in this directory. The next start resumes the chain [default: a temporary directory; for `praline node`, .praline next to the config file]"),
+        ("cluster.keep_wallets", "--keep-wallets", "Keep wallets and open pages working when you start over. A new chain continues above the previous block number, and accepts a nonce that is too high"),
         ("storage.keep_history", "--keep-history <BLOCKS|DURATION>", "History to keep, as a number of blocks or a duration such as 7d. Praline deletes older blocks, receipts and states [default: all]"),
         ("storage.prune_wait_seconds", "--prune-wait <SECONDS>", "How long to pause pruning by age after the chain's clock jumps [default: 86400]"),
         ("storage.prune_history", "--prune-history [STATES=0]", "Keep the newest state and this many earlier states, as anvil does [default: keep all]"),

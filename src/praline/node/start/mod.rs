@@ -15,6 +15,7 @@ mod initialize;
 mod plan;
 mod policy;
 pub(super) mod settings;
+mod wallets;
 
 use super::{
     DumpFiles, NodeError, Output,
@@ -112,6 +113,7 @@ pub(crate) async fn start(
         declared: None,
         is_forked_by_other: false,
         reporter: Arc::default(),
+        client_memory: None,
     };
     let (rows, members) = start_members(&shared, slots, &surveys).await?;
     let continues = changes.is_some();
@@ -135,6 +137,9 @@ pub(crate) async fn start(
         shared.config = policy::with_settings_in_force(config, replica);
     }
     complete(&shared, &members, continues).await?;
+    if let Some(first) = members.first().zip(rows.first()) {
+        shared.client_memory = wallets::resume(&shared, first, continues).await?;
+    }
     Nodes::serve(Arc::new(shared), members, rows, dumps, continues).await
 }
 

@@ -173,6 +173,19 @@ impl Argument for ResetOptions {
 /// Reverts to the genesis block, or creates a new fork.
 async fn reset(call: Call, options: Option<ResetOptions>) -> RpcResult {
     let options = options.unwrap_or_default();
+    let highest = (call.keeps_wallets() && !options.is_dry).then(|| call.highest_block());
+    let result = replace_chain(call.clone(), options).await?;
+    if let Some(number) = highest {
+        crate::context::wallets::mine_above(&*call.backend, number).await?;
+    }
+    Ok(result)
+}
+
+async fn replace_chain(call: Call, mut options: ResetOptions) -> RpcResult {
+    // Scripts for anvil name the URL that is in use, which changes nothing that needs a guard.
+    if let Some((target, upstream)) = options.target.as_mut().zip(call.backend.upstream()) {
+        target.url.take_if(|url| upstream.uses(url));
+    }
     if options.keeps_changes {
         return super::refresh::refresh(&call, options.target.unwrap_or_default(), options.is_dry)
             .await;

@@ -87,13 +87,17 @@ async fn id_of_new(call: &Call, kind: FilterKind) -> Result<String, RpcError> {
     if let Some(peers) = peers(call)
         && let Some(id) = Box::pin(shared::create(call, peers, &kind)).await?
     {
+        call.note_new_filter(&id, kind);
         return Ok(id);
     }
-    call.filters.create_as(
-        call.filters.new_id(&call.node.conventions)?,
-        kind,
-        &call.caller,
-    )
+    create_local(call, kind)
+}
+
+fn create_local(call: &Call, kind: FilterKind) -> Result<String, RpcError> {
+    let id = call.filters.new_id(&call.node.conventions)?;
+    let id = call.filters.create_as(id, kind.clone(), &call.caller)?;
+    call.note_new_filter(&id, kind);
+    Ok(id)
 }
 
 /// Returns the members with which a chain shares its filters.
@@ -123,11 +127,7 @@ async fn new_filter(call: Call, criteria: Option<FilterCriteria>) -> RpcResult {
     }
     // The filter comes before the search, so that no block falls between them. Only this node has the found logs.
     call.chain().await?;
-    let id = call.filters.create_as(
-        call.filters.new_id(&call.node.conventions)?,
-        FilterKind::Logs(criteria.clone()),
-        &call.caller,
-    )?;
+    let id = create_local(&call, FilterKind::Logs(criteria.clone()))?;
     if let Err(error) = look_back(&call.pinned(), &id, criteria, (from, to)).await {
         call.filters.remove(&id);
         return Err(error);
@@ -194,6 +194,9 @@ async fn filter_changes(call: Call, id: String) -> RpcResult {
 
 async fn stored_changes(call: Call, id: String) -> RpcResult {
     let chain = call.chain().await?;
+    if let Some(memory) = call.client_memory() {
+        memory.note_poll(&id);
+    }
     if let Some(peers) = peers_of(&call, &id) {
         let lag = call
             .node

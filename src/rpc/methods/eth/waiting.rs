@@ -16,26 +16,51 @@ const GRACE: Duration = Duration::from_secs(1);
 /// Warns if a transaction that was just sent stays in the pool under automine.
 pub(super) fn watch(call: &Call, hash: B256) {
     let chain = call.backend.local();
-    if !chain.settings().automine || chain.pool().get(&hash).is_none() {
+    let is_waiting = chain.settings().automine && chain.pool().get(&hash).is_some();
+    if !is_waiting && !follows_gap(&chain, hash) {
         return;
     }
+
+    let context = Arc::downgrade(&call.context);
     after_grace(call, move |chain| {
-        if let Some(obstacle) = chain.obstacle_of(&hash) {
+        let has_gap = follows_gap(chain, hash);
+        let Some(context) = context
+            .upgrade()
+            .filter(|context| !(has_gap && context.keeps_wallets()))
+        else {
+            return;
+        };
+        if let Some(obstacle) = chain
+            .obstacle_of(&hash)
+            .filter(|_| chain.settings().automine)
+        {
             tracing::warn!("transaction {hash} waits in the pool: {obstacle}");
+        }
+        if has_gap {
+            context.recommend_keeping_wallets("has sent a nonce that is too high");
         }
     });
 }
 
-/// Looks at the chain after [`GRACE`], if it still has automine.
+/// Returns whether a transaction is in the pool, and a nonce before its own has not been sent.
+fn follows_gap(chain: &Chain, hash: B256) -> bool {
+    chain.pool().get(&hash).is_some_and(|pooled| {
+        let free = chain
+            .nonce(pooled.sender)
+            .map(|nonce| chain.pool().free_nonce(pooled.sender, nonce));
+        free.is_ok_and(|free| free < pooled.nonce())
+    })
+}
+
+/// Looks at the chain after [`GRACE`].
 fn after_grace(call: &Call, look: impl FnOnce(&Chain) + Send + 'static) {
     // A member that is killed meanwhile must release its files.
     let backend = Arc::downgrade(&call.backend);
     let pause = call.node.host.sleep(GRACE);
     call.node.host.spawn(Box::pin(async move {
         pause.await;
-        let chain = backend.upgrade().map(|backend| backend.local());
-        if let Some(chain) = chain.filter(|chain| chain.settings().automine) {
-            look(&chain);
+        if let Some(backend) = backend.upgrade() {
+            look(&backend.local());
         }
     }));
 }
@@ -46,7 +71,7 @@ pub(crate) fn watch_pool(call: &Call) {
     let first = chain.pool().iter().next().map(|first| *first.hash());
     if let Some(hash) = first {
         after_grace(call, move |chain| {
-            if chain.pool().get(&hash).is_some() {
+            if chain.settings().automine && chain.pool().get(&hash).is_some() {
                 let obstacle = chain.obstacle_of(&hash).unwrap_or_else(|| {
                     "it was sent without automine; the next transaction or `evm_mine` mines it"
                         .to_owned()

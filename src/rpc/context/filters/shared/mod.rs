@@ -8,7 +8,7 @@
 //! differ in how many events without a match a filter has passed, which no client can see.
 
 mod copy;
-mod wire;
+pub(crate) mod wire;
 
 use super::{
     Changes, FilterKind, Filters, not_found,

@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 /// A [`FilterKind`].
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) enum Kind {
+pub(crate) enum Kind {
     Blocks,
     Transactions,
     Logs {
@@ -24,7 +24,7 @@ pub(super) enum Kind {
 
 /// A [`FilterRange`], with its ends as in a request.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) enum Range {
+pub(crate) enum Range {
     Blocks([Option<String>; 2]),
     Hash(B256),
 }

@@ -1,0 +1,42 @@
+//! Continues a new chain above the one that its port has served before (`--keep-wallets`).
+
+use crate::{
+    node::{NodeError, assemble::Member, dir::user_state_dir, nodes::Shared},
+    telemetry::NodeRow,
+};
+use praline_replica::api::Backend as _;
+use praline_rpc::ClientMemory;
+use std::{io, sync::Arc};
+
+/// Returns the memory for the members' servers, if this process runs all members.
+pub(super) async fn resume(
+    shared: &Shared,
+    (member, row): (&Member, &NodeRow),
+    continues: bool,
+) -> Result<Option<Arc<ClientMemory>>, NodeError> {
+    if !shared.config.local.keeps_wallets || shared.root.is_none() {
+        return Ok(None);
+    }
+
+    // A wallet knows a network by its URL and its chain id.
+    let chain_id = member.backend().local().settings().chain_id;
+    let address = row.rpc.to_string();
+    let port = address.rsplit(':').next().unwrap_or_default();
+    let state = user_state_dir()
+        .ok_or_else(|| io::Error::other("`--keep-wallets` needs XDG_STATE_HOME or HOME"))
+        .map_err(NodeError::io("find", "~"))?;
+    let dir = state.join("wallets");
+    let memory = ClientMemory::open(&dir, &format!("{port}-{chain_id}"))
+        .map_err(NodeError::io("write", dir))?;
+
+    if !continues {
+        memory
+            .continue_chain(member.backend())
+            .await
+            .map_err(|error| NodeError::Start {
+                member: row.name.clone(),
+                source: Box::new(error),
+            })?;
+    }
+    Ok(Some(Arc::new(memory)))
+}
