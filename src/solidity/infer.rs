@@ -64,7 +64,6 @@ pub fn explain_with_values(
     trace
         .caused_by
         .extend(items.map(|item| inquiry.explain_inner(item, 1)));
-    trace.set_check(check);
     trace
 }
 
@@ -114,6 +113,7 @@ impl Inquiry<'_, '_> {
             trace
                 .caused_by
                 .extend(culprit.map(|inner| self.explain_inner(inner, depth + 1)));
+            trace.set_check(check);
         })
     }
 }
