@@ -253,11 +253,17 @@ fn with_stack_trace(
             &frame,
             project,
         );
-        if let Some(printed) =
-            kept.filter(|kept| version.is_none() && kept.trace.named_cause.is_some())
+        // Units and writers come from a state that may be gone.
+        if let Some(printed) = kept
+            .map(|kept| &kept.trace)
+            .filter(|it| it.named_cause.is_some())
         {
-            trace.check.clone_from(&printed.trace.check);
-            trace.caused_by.clone_from(&printed.trace.caused_by);
+            trace.named_cause.clone_from(&printed.named_cause);
+            trace.presentation.clone_from(&printed.presentation);
+            trace.caused_by.clone_from(&printed.caused_by);
+            if version.is_none() {
+                trace.check.clone_from(&printed.check);
+            }
         }
         trace
     });
