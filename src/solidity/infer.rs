@@ -240,6 +240,15 @@ impl<'a> Run<'a> {
             stack = self.proven(stack);
         }
 
+        // A call through a function variable leaves no name by which to find its callers.
+        if let Some(called) = self.function.as_ref().filter(|_| !stack.is_empty())
+            && stack
+                .iter()
+                .all(|span| span.function.name != called.function.name)
+        {
+            stack.insert(0, called.clone());
+        }
+
         // The corrections go by names, and so merge the calls of a recursion.
         for calls in entered.chunk_by(|outer, inner| outer.is_in(inner.function)) {
             let is_own = |span: &Span<'_>| span.is_in(calls[0].function);
