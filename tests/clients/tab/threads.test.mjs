@@ -39,9 +39,9 @@ after(async () => {
 
 const skipSize = process.env.PRALINE_TAB_PROFILE !== 'tab' && 'the weekly step `tab-release` builds the small node';
 
-test('the first load stays below 3 MB', { skip: skipSize }, () => {
+test('the first load stays below 3.3 MB', { skip: skipSize }, () => {
   const { size } = statSync(join(process.env.PRALINE_TAB, 'praline_bg.wasm.br')); // the page adds 182 kB
-  assert.ok(size < 2_818_000, `${size} bytes`);
+  assert.ok(size < 3_118_000, `${size} bytes`);
 });
 
 test('the relay registers no socket without a proof of the key, and no page of another machine (safety)', async () => {

@@ -66,8 +66,8 @@ for (const version of [2, 3]) {
       test(`${runner}: failing tests print Hardhat's stacks and logs`, () =>
         compare(async (isOwn) => {
           const { output } = await run('failing-tests', [], { isOwn });
-          assert.doesNotMatch(output, /amount: \d/);
-          return output;
+          assert.equal(/^ *\| +amount +\d/m.test(output), !isOwn, output);
+          return output.replaceAll(/^ *\| .*/gm, '');
         }));
 
       test(`${runner}: --praline-trace gives each failed test its own trees`, async () => {

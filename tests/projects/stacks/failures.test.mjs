@@ -96,11 +96,11 @@ test('the oldest failures expire at the memory limit', async (t) => {
   const node = await serve(t);
   const { failing } = await shopOn(node);
   const oldest = await failureOf(node, 'eth_call', failing);
-  const large = { ...failing, data: failing.data + '00'.repeat(1 << 20) };
+  const large = (more) => ({ ...failing, data: failing.data + '00'.repeat((1 << 20) + more) });
   // These are too few to push it out of the list of 50.
   const ids = [];
   for (let mebibytes = 1; mebibytes <= 17; mebibytes++) {
-    ids.push(await failureOf(node, 'eth_call', large));
+    ids.push(await failureOf(node, 'eth_call', large(mebibytes)));
     if (mebibytes === 4) assert.match((await treeOf(node, oldest)).text, /deposit/);
   }
   for (const id of [oldest, ids[0], 'f000000000000000'])

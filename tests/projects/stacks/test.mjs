@@ -69,7 +69,8 @@ test('a failed call, estimate and transaction print their stack traces, and keep
   methods.push('eth_createAccessList');
   assert.match((await node.call('eth_createAccessList', call)).error, /revert/);
   const hash = await node.call('eth_sendTransaction', { ...call, gas: '0x30000' });
-  await node.program.until(new RegExp(text.replace(/[()]/g, '\\$&'), 'g'), methods.length + 1);
+  const printed = text.replace(':50)', '$&\n    if (amount < 10) revert TooSmall(amount, 10);\n      amount  3, an argument of take');
+  await node.program.until(new RegExp(printed.replace(/[()]/g, '\\$&'), 'g'), methods.length + 1);
   assert.equal((await node.call('debug_stackTrace', hash)).text, text);
   const listed = await node.call('cluster_failedCalls');
   assert.deepEqual(listed.map((/** @type {any} */ it) => [it.method, it.text]), methods.toReversed().map((method) => [method, text]));

@@ -31,9 +31,10 @@ test('all views give the same explanation, and the error of the client has none'
   await send('visit', 3);
   const hash = await send('leave', 3);
   const { timestamp } = await node.call('eth_getBlockByNumber', 'latest', false);
+  const years = Math.round((4e9 - timestamp) / (365.25 * 86_400));
   const text = `    require(block.timestamp >= m.unlocksAt, "locked");
       block.timestamp       ${Number(timestamp)}
-      members[3].unlocksAt  4000000000, written by Coop.join in block 2`;
+      members[3].unlocksAt  4000000000 (in ${years} years), written by Coop.join in block 2`;
   const trace = await node.call('debug_stackTrace', hash);
   assert.equal(trace.check.text, text);
   assert.equal(trace.check.values[1].writer.transactionHash, joined);
@@ -45,7 +46,7 @@ test('all views give the same explanation, and the error of the client has none'
   await assert.rejects(node.call('eth_call', request('leave', 3)), {
     message: 'execution reverted: locked',
   });
-  await node.program.until(/unlocksAt {2}4000000000, written by Coop.join in block 2\n +Debug/g, 2);
+  await node.program.until(/unlocksAt {2}4000000000 .+, written by Coop.join in block 2\n +Debug/g, 2);
   const [{ id }] = await node.call('cluster_failedCalls');
   for (const subject of [hash, id]) {
     const tree = await node.call('debug_callTree', subject, null, { width: 200 });
