@@ -175,6 +175,30 @@ impl Provider<'_, '_> {
         Ok(without_transaction)
     }
 
+    /// Returns the address of a log in a block, if the provider has its receipt.
+    async fn emitter(&self, block: &Block) -> Result<Option<Address>, UpstreamError> {
+        /// The number of receipts that are read one by one.
+        const RECEIPTS_MAX: usize = 32;
+        let emitter_of =
+            |receipt: &Value| Address::deserialize(&receipt["logs"][0]["address"]).ok();
+
+        if let Value::Array(receipts) = self
+            .read("eth_getBlockReceipts", json!([block.number]))
+            .await?
+        {
+            return Ok(receipts.iter().find_map(emitter_of));
+        }
+        for transaction in block.transactions.iter().take(RECEIPTS_MAX) {
+            let receipt = self
+                .read("eth_getTransactionReceipt", json!([transaction]))
+                .await?;
+            if receipt.is_null() || emitter_of(&receipt).is_some() {
+                return Ok(emitter_of(&receipt));
+            }
+        }
+        Ok(None)
+    }
+
     /// Returns whether the provider has the witness's data of the kind that `method` reads. Nodes
     /// prune receipts, their index of transactions, their index of logs and states separately.
     async fn serves(&self, witness: &Witness, method: &str) -> Result<bool, UpstreamError> {
@@ -198,6 +222,17 @@ impl Provider<'_, '_> {
         };
         if method == "eth_getLogs" && !block.logs_bloom.is_zero() {
             let filter = json!([{"fromBlock": block.number, "toBlock": block.number}]);
+            let logs = self.read("eth_getLogs", filter).await?;
+            if logs.is_array() {
+                return Ok(!logs[0].is_null());
+            }
+
+            // Some providers refuse every search without an address.
+            let Some(address) = self.emitter(block).await? else {
+                return Ok(false);
+            };
+            let filter =
+                json!([{"fromBlock": block.number, "toBlock": block.number, "address": address}]);
             return self.has_items("eth_getLogs", filter).await;
         }
         let receipt = self.read("eth_getTransactionReceipt", json!([transaction]));

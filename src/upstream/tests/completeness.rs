@@ -66,7 +66,7 @@ impl Fork {
             }
             let pages = size.next_pages(from, self.at.number);
             let answers = join_all(pages.iter().map(|(first, last)| {
-                let filter = json!({"fromBlock": U64::from(*first), "toBlock": U64::from(*last)});
+                let filter = json!({"fromBlock": U64::from(*first), "toBlock": U64::from(*last), "address": Address::ZERO});
                 self.call("eth_getLogs", json!([filter]))
             }));
             for (answer, (first, last)) in answers.await.into_iter().zip(pages) {
@@ -161,6 +161,7 @@ fn draw_archive(dice: &Dice) -> Plan {
         ),
         search_time: Duration::from_millis(dice.pick(&[0, 100, 1_000, 10_000])),
         when_down: draw_refusal(dice, &[0, 1, 200, 429, 500, 502], &[-32603, 7], &too_fast),
+        needs_address: dice.pick(&[false, true]),
         ..Plan::default()
     }
 }

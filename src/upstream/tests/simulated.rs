@@ -5,7 +5,7 @@ use crate::{
     UpstreamUrl,
     http::{HttpResponse, TransportError},
 };
-use alloy::primitives::{B256, Bloom, U64, U256};
+use alloy::primitives::{Address, B256, Bloom, U64, U256};
 use parking_lot::Mutex;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
@@ -93,6 +93,8 @@ pub(super) struct Plan {
     pub(super) states_from: u64,
     /// The error for pruned blocks; `None`: they are left out silently.
     pub(super) when_pruned: Option<Refusal>,
+    /// Whether a search without an address is refused.
+    pub(super) needs_address: bool,
     pub(super) range: Option<u64>,
     pub(super) when_too_large: Refusal,
     pub(super) limiter: Limiter,
@@ -200,7 +202,8 @@ impl Provider {
         let has_log = network.logs.contains(&block);
         let is_busy = has_log || (network.busy_from..=network.head).contains(&block);
         let has_receipt = is_busy && block >= plan.receipts_from;
-        let located = |block: u64| json!({"blockNumber": U64::from(block)});
+        let logs = Vec::from_iter(has_log.then(|| json!({"address": Address::ZERO})));
+        let located = |block: u64| json!({"blockNumber": U64::from(block), "logs": logs});
         Ok(match call["method"].as_str().unwrap() {
             "eth_blockNumber" => json!(U64::from(network.head + 100)),
             "eth_getBlockByNumber" => json!({
@@ -215,6 +218,12 @@ impl Provider {
             "eth_getBlockReceipts" => has_receipt.then(|| located(block)).into_iter().collect(),
             "eth_getTransactionReceipt" | "eth_getTransactionByHash" if has_receipt => {
                 located(block)
+            }
+            "eth_getLogs" if plan.needs_address && params[0]["address"].is_null() => {
+                return Err((
+                    200,
+                    json!({"code": -32701, "message": "specify an address"}),
+                ));
             }
             "eth_getLogs" => {
                 let [first, last] = ["fromBlock", "toBlock"].map(|key| number(&params[0][key]));
