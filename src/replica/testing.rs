@@ -344,6 +344,19 @@ impl TestCluster {
         timeout_ms: u64,
         sink: impl Fn(MemberId, &ChainEvent) + Clone + Send + Sync + 'static,
     ) -> Self {
+        Self::with_environments(spec, timeout_ms, sink, |id| {
+            Arc::new(TestEnvironment::new(id))
+        })
+    }
+
+    /// Does the same with other clocks.
+    #[doc(hidden)]
+    pub fn with_environments(
+        spec: &Arc<ChainSpec>,
+        timeout_ms: u64,
+        sink: impl Fn(MemberId, &ChainEvent) + Clone + Send + Sync + 'static,
+        environment_of: impl Fn(MemberId) -> Arc<dyn Environment>,
+    ) -> Self {
         let hub = Arc::new(Hub {
             leader: watch::Sender::new((Some(1), 1)),
             entries: Mutex::default(),
@@ -386,7 +399,7 @@ impl TestCluster {
                 id,
                 hub: Arc::downgrade(&hub),
             });
-            let environment: Arc<dyn Environment> = Arc::new(TestEnvironment::new(id));
+            let environment = environment_of(id);
             replicas.insert(id, prepared.start(config, log, &environment));
         }
         assert!(hub.replicas.set(replicas).is_ok());

@@ -17,8 +17,10 @@ use praline_chain_hot::account_info::AccountInfo;
 use serde::{Deserialize, Serialize};
 use std::{fmt, sync::Arc};
 
-pub(crate) use speculation::Guesses;
 #[doc(hidden)]
+#[doc(hidden)]
+pub use crate::fork::retry::RetryInput;
+pub(crate) use speculation::Guesses;
 pub use speculation::Speculation;
 
 /// The largest list of facts in bytes, which must fit into a log entry.
@@ -177,22 +179,59 @@ impl Facts {
 /// The facts that a run asked for and that are not known. The run got a placeholder for each, so its result must be
 /// dropped if there are any.
 #[derive(Clone, Debug, Default)]
-pub struct MissingFacts(Arc<Mutex<Guesses>>);
+pub struct MissingFacts {
+    guesses: Arc<Mutex<Guesses>>,
+    skips_refinements: bool,
+}
 
 impl MissingFacts {
+    /// Creates a list for a run that leaves out all optional work, because a fetch has failed.
+    #[doc(hidden)]
+    pub fn without_refinements() -> Self {
+        Self {
+            skips_refinements: true,
+            ..Self::default()
+        }
+    }
+
     /// Adds a key. Returns `false` if the run has guessed too much to go on.
     pub(crate) fn add(&self, key: FactKey) -> bool {
-        self.0.lock().add(key)
+        self.guesses.lock().add(key)
     }
 
     /// Returns whether nothing was missing.
     pub fn is_empty(&self) -> bool {
-        self.0.lock().is_empty()
+        self.guesses.lock().is_empty()
+    }
+
+    /// Returns whether optional work is to be left out.
+    #[doc(hidden)]
+    pub fn skips_refinements(&self) -> bool {
+        self.skips_refinements
+    }
+
+    /// Runs optional work, and forgets the slots that it has missed if it returns `true`.
+    #[doc(hidden)]
+    pub fn forget_slots_if(&self, work: impl FnOnce() -> bool) -> bool {
+        let before = self.guesses.lock().keys().len();
+        let is_needless = work();
+
+        let mut guesses = self.guesses.lock();
+        let forgets = is_needless
+            && guesses
+                .keys()
+                .iter()
+                .skip(before)
+                .all(|key| matches!(key, FactKey::Slot(..)));
+        if forgets {
+            guesses.truncate(before);
+        }
+        forgets
     }
 
     /// Takes the keys out, in the order of their reads.
     pub fn take(&self) -> Vec<FactKey> {
-        self.0.lock().take()
+        self.guesses.lock().take()
     }
 }
 

@@ -1,6 +1,8 @@
 //! Mines blocks on demand and at intervals.
 
-use super::{BATCH_BYTES, Producer, Submission, Submitted, refuse_without_leader};
+use super::{
+    BATCH_BYTES, Producer, Submission, Submitted, refuse_without_leader, transactions::Accepted,
+};
 use praline_chain::{
     BuiltBlock, Chain, Rejection,
     command::{Answer, Body, Outcome},
@@ -225,7 +227,8 @@ impl Producer {
             };
             // A request continues once the facts are known. Interval mining goes on without them.
             let asker = submission.take_if(|_| !missing.is_empty());
-            let Some(built) = chunk.filter(|_| asker.is_none()) else {
+            let is_held = !missing.is_empty() && self.retries.holds_blocks();
+            let Some(built) = chunk.filter(|_| asker.is_none() && !is_held) else {
                 // The client's node must see what was mined so far.
                 if has_mined {
                     self.settle().await;
@@ -311,10 +314,20 @@ impl Producer {
                 break;
             }
             let (timestamp, named) = plan.timestamp(&chain, now_ms, first && at == 0)?;
+            let timestamp = self.retries.timestamp(&chain).unwrap_or(timestamp);
             let is_over = self.time_to_build();
             let limit = Some(self.block_limit(&is_over));
             let built = chain.build_block_within(chain.pool(), timestamp, limit);
+            // A block that lacks facts begins an entry, so that its next attempt has the same parent.
+            if at > 0
+                && built
+                    .as_ref()
+                    .is_ok_and(|built| !built.missing_facts.is_empty())
+            {
+                break;
+            }
             let built = built.and_then(|mut built| {
+                self.note_attempt(&chain, chain.pool(), &mut built, &Accepted::new());
                 // An explicit timestamp moves the clock for the next block.
                 built.timestamp_named = named;
                 chain.append_block(&built, now_ms)?;
@@ -385,6 +398,8 @@ impl Producer {
         self.next_interval_ms = self
             .next_interval_ms
             .map(|due| due.saturating_add(interval_ms).max(now));
-        self.mine(None, MiningPlan::new(1, None, None)).await;
+        if !self.retries.holds_blocks() {
+            self.mine(None, MiningPlan::new(1, None, None)).await;
+        }
     }
 }

@@ -18,6 +18,7 @@ mod panics;
 mod propose;
 mod prune;
 mod refusals;
+mod retries;
 mod rewind;
 mod room;
 mod rules;
@@ -115,6 +116,7 @@ pub(super) fn start(
         pruning: prune::LastCheck::default(),
         chaos: chaos::ChaosWork::default(),
         nonce_gaps: nonce_gaps::NonceGaps::default(),
+        retries: retries::Retries::default(),
     };
     let running = AssertUnwindSafe(producer.run(queue)).catch_unwind();
     environment.spawn_producer(Box::pin(running.map(move |ended| {
@@ -166,6 +168,7 @@ struct Producer {
     pruning: prune::LastCheck,
     chaos: chaos::ChaosWork,
     nonce_gaps: nonce_gaps::NonceGaps,
+    retries: retries::Retries,
 }
 
 impl Producer {
@@ -176,6 +179,7 @@ impl Producer {
             self.follow_leadership().await;
             let timer = futures::future::select(self.next_timer(), self.prune_timer());
             let timer = futures::future::select(timer, self.gap_timer());
+            let timer = futures::future::select(timer, self.hold_timer());
             let full = self.in_flight.len() >= PIPELINE_MAX;
             let mut batch = Vec::new();
             if self.postponed.is_empty() {
@@ -225,6 +229,7 @@ impl Producer {
             }
             self.resume_mining().await;
             let timed_work = async {
+                self.attend_to_hold().await;
                 self.close_nonce_gaps().await;
                 self.mine_on_time().await;
             };

@@ -47,9 +47,13 @@ impl Producer {
         self.finish_chaos().await;
         let group = group.into_iter();
         let group: Vec<_> = group
-            .filter_map(|submission| self.behind_chaos(submission))
+            .filter_map(|submission| {
+                self.unless_held(submission)
+                    .and_then(|submission| self.behind_chaos(submission))
+            })
             .collect();
         let requests: Vec<RequestId> = group.iter().map(|submission| submission.request).collect();
+        self.retries.acting.clone_from(&requests);
         let work = async {
             for submission in &group {
                 panic_at_failpoint(&submission.command);
@@ -63,10 +67,16 @@ impl Producer {
     /// Processes a write by itself.
     pub(super) async fn guarded_single(&mut self, submission: Submission) {
         self.finish_chaos().await;
-        let Some(submission) = self.behind_chaos(submission) else {
+        let Some(submission) = self
+            .unless_held(submission)
+            .and_then(|submission| self.behind_chaos(submission))
+        else {
             return;
         };
         let request = submission.request;
+        if super::retries::can_move_keys(&submission.command) {
+            self.retries.acting.push(request);
+        }
         let work = async {
             panic_at_failpoint(&submission.command);
             self.process_single(submission).await;
@@ -75,12 +85,13 @@ impl Producer {
         self.recover(&[request], result);
     }
 
-    /// Records a panic of the work on these requests, if there was one.
+    /// Ends the work on these requests, and records its panic if there was one.
     pub(super) fn recover(
         &mut self,
         requests: &[RequestId],
         result: Result<(), Box<dyn Any + Send>>,
     ) {
+        self.retries.acting.clear();
         let Err(panic) = result else { return };
         let message = panic_message(panic.as_ref());
         tracing::error!(%message, "the block producer panicked, and continues");

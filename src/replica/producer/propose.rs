@@ -105,6 +105,7 @@ impl Producer {
         replies: Vec<Reply>,
     ) {
         take_decided_outcome(&mut answers, &replies);
+        self.retries.changes += u64::from(!matches!(body, Body::Facts(_)));
         let is_push = matches!(body, Body::KvPut { .. });
         let share = self.wait_for_room(&body, &built).await;
         let continues =

@@ -168,10 +168,11 @@ impl Producer {
             let Ok(timestamp) = chain.mining_timestamp(now_ms) else {
                 return false;
             };
+            let timestamp = self.retries.timestamp(chain).unwrap_or(timestamp);
             let is_over = self.time_to_build();
             let limit = Some(self.block_limit(&is_over));
             let build = || chain.build_block_if_ready(pool, timestamp, limit);
-            let built = match block_in_place_if(may_be_long, build) {
+            let mut built = match block_in_place_if(may_be_long, build) {
                 Ok(Some(built)) => built,
                 Ok(None) => return true,
                 Err(ExecutionError::MissingFacts(keys)) => {
@@ -184,7 +185,15 @@ impl Producer {
                     return false;
                 }
             };
-            if waits_for_pool(chain, &built, accepted) {
+            let waits = waits_for_pool(chain, &built, accepted);
+            if let Some(fork) = chain.fork().is_some().then(|| chain.clone()) {
+                if accepted.is_empty() {
+                    // Their requests have been answered, so they do not return.
+                    self.retries.acting.clear();
+                }
+                self.note_attempt(&fork, pool, &mut built, accepted);
+            }
+            if waits {
                 let keys = built.missing_facts.into_iter().flat_map(|(_, keys)| keys);
                 self.request_facts(keys.collect(), askers(accepted));
                 return false;

@@ -1,7 +1,10 @@
 //! Tracks a node's attempts to send one write to a leader.
 
 use parking_lot::Mutex;
-use praline_chain::session::{Anchor, Sessions};
+use praline_chain::{
+    facts::RetryInput,
+    session::{Anchor, Sessions},
+};
 use praline_types::RequestId;
 
 /// The attempts of one write.
@@ -9,7 +12,16 @@ use praline_types::RequestId;
 pub(super) struct Attempts {
     /// The id that makes them one write.
     pub(super) request: RequestId,
+    pub(super) estimate: EstimateRetry,
     state: Mutex<State>,
+}
+
+/// How the gas of a write is estimated again, after a fork has lacked facts.
+#[derive(Clone, Debug, Default)]
+pub(super) struct EstimateRetry {
+    pub(super) input: Option<RetryInput>,
+    /// Whether a fetch has failed, so that only the necessary facts may be missed.
+    pub(super) skips_refinements: bool,
 }
 
 #[derive(Debug, Default)]
@@ -22,6 +34,7 @@ impl Attempts {
     pub(super) fn new(request: RequestId) -> Self {
         Self {
             request,
+            estimate: EstimateRetry::default(),
             state: Mutex::default(),
         }
     }

@@ -167,8 +167,8 @@ impl Router {
             .fork_point()
             .and_then(|_| fetcher::call_of(command.as_write()?));
         // A delayed earlier attempt may succeed once the facts are there, so all attempts share one request id.
-        let attempts = Attempts::new(request);
-        let may_happen = || attempts.may_happen() || self.has_begun(&attempts.request);
+        let mut attempts = Attempts::new(request);
+        let mut last_keys = Vec::new();
         // Each round brings new facts, so their number bounds the rounds.
         let limit = self.limits.fork_facts;
         let mut speculation = Speculation::new(limit.value);
@@ -188,7 +188,18 @@ impl Router {
                 }
                 result => return result,
             };
-            let fetched = if let Some(round) = speculation.next_round(&keys) {
+
+            // The facts of an earlier chain do not arrive if the head has no use for them.
+            if !keys.is_empty() && keys == last_keys {
+                attempts.estimate.input = None;
+            }
+            attempts.estimate.input.get_or_insert_default();
+            last_keys.clone_from(&keys);
+
+            let fetched = if keys.is_empty() {
+                // The leader is keeping the chain still for another write.
+                Ok(())
+            } else if let Some(round) = speculation.next_round(&keys) {
                 let keys = if is_exact { keys } else { round };
                 self.fetch_facts(keys, call.clone()).await
             } else {
@@ -198,7 +209,14 @@ impl Router {
                 );
                 Err(Rejection::Upstream { reason, keys }.into())
             };
-            attempts.set_may_happen(may_happen());
+            attempts.set_may_happen(attempts.may_happen() || self.has_begun(&request));
+            if fetched.is_err()
+                && self
+                    .does_without_refinements(command, &mut attempts.estimate)
+                    .await
+            {
+                continue;
+            }
             if fetched.is_err() && attempts.may_happen() {
                 return Err(self.unknown_outcome());
             }
@@ -276,7 +294,7 @@ impl Router {
     async fn attempt(&self, attempts: &Attempts, command: &Command) -> Result<Outcome, WriteError> {
         let request = attempts.request;
         let now_ms = self.environment.monotonic_ms();
-        let command = match self.prepared_command(command).await {
+        let command = match self.prepared_again(command, &attempts.estimate).await {
             Ok(command) => Arc::new(command),
             // An earlier attempt may have taken effect, and so caused this error.
             Err(error) if attempts.may_happen() && !lacks_facts(&error) => {

@@ -5,9 +5,12 @@ use super::Router;
 use futures::channel::oneshot;
 use praline_chain::{
     evm::{execute::ExecutionError, time_limit::TimeLimit},
-    facts::{FactKey, Speculation},
+    facts::{FactKey, RetryInput, Speculation},
 };
-use std::{collections::VecDeque, sync::Arc};
+use std::{
+    collections::{HashSet, VecDeque},
+    sync::Arc,
+};
 
 impl Router {
     /// Begins to fetch what the next block lacks. `call`: a transaction that has entered the pool, as a JSON object.
@@ -28,7 +31,8 @@ impl Router {
     /// Fetches until the next block lacks nothing. After an error, the leader asks again with its next block.
     async fn complete_pool(&self, mut calls: VecDeque<String>) {
         let mut speculation = Speculation::new(self.limits.fork_facts.value);
-        while let Some(keys) = speculation.next_round(&self.lacked_by_pool().await) {
+        let input = RetryInput::default();
+        while let Some(keys) = speculation.next_round(&self.lacked_by_pool(&input).await) {
             if keys.is_empty() || self.fetch_facts(keys, calls.pop_front()).await.is_err() {
                 return;
             }
@@ -36,16 +40,21 @@ impl Router {
     }
 
     /// Builds the next block without delaying other tasks, and returns the facts that its transactions lack.
-    async fn lacked_by_pool(&self) -> Vec<FactKey> {
-        let (head, environment) = (self.shared.head(), Arc::clone(&self.environment));
+    async fn lacked_by_pool(&self, input: &RetryInput) -> Vec<FactKey> {
+        let environment = Arc::clone(&self.environment);
+        let newest = self.shared.head();
+        let (head, now_ms) = input.chain(Arc::clone(&newest), environment.now_ms());
+        if newest.pool().is_empty() {
+            return Vec::new();
+        }
+
         let end_ms = environment.monotonic_ms().saturating_add(self.timeout_ms);
         let (sender, lacked) = oneshot::channel();
         let limits = Arc::clone(&self.limits);
         let work = move || {
             let is_over = || environment.monotonic_ms() >= end_ms;
-            let timestamp = head.next_timestamp(environment.now_ms());
-            let limit = Some(TimeLimit::new(&is_over).within(&limits));
-            let _ = sender.send(
+            let lacked_at = |timestamp| {
+                let limit = Some(TimeLimit::new(&is_over).within(&limits));
                 match head.build_block_if_ready(head.pool(), timestamp, limit) {
                     Ok(Some(built)) => built
                         .missing_facts
@@ -54,8 +63,18 @@ impl Router {
                         .collect(),
                     Err(ExecutionError::MissingFacts(keys)) => keys,
                     _ => Vec::new(),
-                },
-            );
+                }
+            };
+
+            // The block's time is not known yet, so the keys that depend on it would be of no use.
+            let timestamp = head.next_timestamp(now_ms);
+            let mut keys: Vec<_> = lacked_at(timestamp);
+            if !keys.is_empty() {
+                let later: HashSet<_> =
+                    lacked_at(timestamp.saturating_add(1)).into_iter().collect();
+                keys.retain(|key| later.contains(key) && newest.state().lacks(key));
+            }
+            let _ = sender.send(keys);
         };
         self.environment.compute(Box::new(work)).await;
         lacked.await.unwrap_or_default()

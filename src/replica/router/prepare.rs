@@ -1,7 +1,7 @@
 //! Prepares writes on the node that received them. All work that needs no order happens here, before the leader gets
 //! the write.
 
-use super::Router;
+use super::{Router, attempts::EstimateRetry};
 use crate::api::WriteError;
 use alloy::{
     primitives::{Address, KECCAK256_EMPTY},
@@ -53,9 +53,18 @@ const PRICING_PROTOCOL: u32 = 7;
 impl Router {
     /// Prepares a command for the leader. A delayed transaction is prepared like any other.
     pub(crate) async fn prepared_command(&self, command: &Command) -> Result<Command, WriteError> {
+        self.prepared_again(command, &EstimateRetry::default())
+            .await
+    }
+
+    pub(super) async fn prepared_again(
+        &self,
+        command: &Command,
+        retry: &EstimateRetry,
+    ) -> Result<Command, WriteError> {
         let (mut plain, rules) = (command.without_rules(), command.rules());
         if let Some(write) = plain.transaction_mut() {
-            *write = self.prepared(write, rules).await?;
+            *write = self.prepared(write, rules, retry).await?;
             if let Write::Unsigned(request) | Write::Permitted { request, .. } = write
                 && request.fee_cap().is_none()
                 && self.shared.head().chosen_gas_price().is_some()
@@ -69,9 +78,27 @@ impl Router {
         Ok(plain.with_rules(rules.to_vec()))
     }
 
+    /// Returns whether only the refinement of an estimate has lacked facts, and gives that up.
+    pub(super) async fn does_without_refinements(
+        &self,
+        command: &Command,
+        retry: &mut EstimateRetry,
+    ) -> bool {
+        if retry.skips_refinements || self.prepared_again(command, retry).await.is_ok() {
+            return false;
+        }
+        retry.skips_refinements = true;
+        self.prepared_again(command, retry).await.is_ok()
+    }
+
     /// Prepares a write for the leader. This node may be behind. So estimates, and refusals by this node's state, need
     /// a linearizable read first.
-    async fn prepared(&self, write: &Write, rules: &[Rule]) -> Result<Write, WriteError> {
+    async fn prepared(
+        &self,
+        write: &Write,
+        rules: &[Rule],
+        retry: &EstimateRetry,
+    ) -> Result<Write, WriteError> {
         let depends = match write {
             Write::Unsigned(request) | Write::Permitted { request, .. } => request.gas.is_none(),
             _ => false,
@@ -79,6 +106,7 @@ impl Router {
         if !depends
             && let Ok(prepared) = prepare_on(
                 &self.shared.head(),
+                false,
                 write.clone(),
                 self.environment.now_ms(),
                 Estimator {
@@ -91,12 +119,22 @@ impl Router {
             return Ok(prepared);
         }
         self.caught_up().await?;
-        self.prepared_aside(write.clone(), rules.to_vec()).await
+        self.prepared_aside(write.clone(), rules.to_vec(), retry)
+            .await
     }
 
     /// Prepares a write without delaying other tasks, until the client disconnects.
-    async fn prepared_aside(&self, write: Write, rules: Vec<Rule>) -> Result<Write, WriteError> {
-        let (head, now_ms) = (self.shared.head(), self.environment.now_ms());
+    async fn prepared_aside(
+        &self,
+        write: Write,
+        rules: Vec<Rule>,
+        retry: &EstimateRetry,
+    ) -> Result<Write, WriteError> {
+        let (head, now_ms) = match &retry.input {
+            Some(input) => input.chain(self.shared.head(), self.environment.now_ms()),
+            None => (self.shared.head(), self.environment.now_ms()),
+        };
+        let skips_refinements = retry.skips_refinements;
         let cancel = CancelOnDrop(CancelFlag::within(&self.limits));
         let flag = cancel.0.clone();
         let (sender, prepared) = oneshot::channel();
@@ -108,7 +146,13 @@ impl Router {
                 rules: &rules,
             };
             // The client may have disconnected.
-            let _ = sender.send(prepare_on(&head, write, now_ms, estimator));
+            let _ = sender.send(prepare_on(
+                &head,
+                skips_refinements,
+                write,
+                now_ms,
+                estimator,
+            ));
         };
         let computed = Box::pin(async {
             self.environment.compute(Box::new(work)).await;
@@ -134,6 +178,7 @@ impl Router {
 /// Prepares a write, or returns all facts that a fork lacks for it.
 fn prepare_on(
     head: &Chain,
+    skips_refinements: bool,
     write: Write,
     now_ms: u64,
     estimator: Estimator<'_>,
@@ -141,7 +186,11 @@ fn prepare_on(
     if head.fork().is_none() {
         return prepare(head, write, now_ms, estimator);
     }
-    let missing = MissingFacts::default();
+    let missing = if skips_refinements {
+        MissingFacts::without_refinements()
+    } else {
+        MissingFacts::default()
+    };
     let prepared = prepare(&head.collecting(&missing), write, now_ms, estimator);
     match missing.take() {
         keys if keys.is_empty() => prepared,

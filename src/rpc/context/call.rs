@@ -21,7 +21,7 @@ use praline_chain::{
     cancel::CancelFlag,
     chaos::UrlId,
     command::Rule,
-    facts::MissingFacts,
+    facts::{MissingFacts, RetryInput},
     state::StateRead,
     view::{View, ViewError},
 };
@@ -74,6 +74,8 @@ pub(crate) struct Call {
     cancel: CancelFlag,
     /// Collects the upstream values that a fork has not fetched yet; see [`Self::collecting`].
     missing: Option<MissingFacts>,
+    /// The chain and the time of an earlier attempt that has lacked facts.
+    retry: Option<RetryInput>,
     /// What all reads of this call see, from the first one on; see [`Self::pinned`].
     pin: Option<Arc<OnceCell<Source>>>,
     patience: Option<Patience>,
@@ -109,6 +111,7 @@ impl Call {
                 .map_or(Duration::ZERO, |_| context.node.host.uptime()),
             cancel: CancelFlag::within(&caller.quota.node_limits),
             missing: None,
+            retry: None,
             pin: None,
             patience: context.node.contracts.patience(),
         };
@@ -133,6 +136,7 @@ impl Call {
             began: Duration::ZERO,
             cancel: CancelFlag::within(&context.node.workers.quota(Group::Local).node_limits),
             missing: None,
+            retry: None,
             pin: None,
             patience: context.node.contracts.patience(),
         }
@@ -216,9 +220,10 @@ impl Call {
     }
 
     /// Returns a copy of this call that records missing facts. If it records any, its result must be discarded.
-    pub(crate) fn collecting(&self, missing: &MissingFacts) -> Self {
+    pub(crate) fn collecting(&self, missing: &MissingFacts, retry: Option<&RetryInput>) -> Self {
         Self {
             missing: Some(missing.clone()),
+            retry: retry.cloned(),
             // Fetched facts are in a later chain.
             pin: self.pin.as_ref().map(|_| Arc::default()),
             ..self.clone()
@@ -260,8 +265,14 @@ impl Call {
     /// Returns a view of the latest chain and its history. Work on it is cancelled when the call ends.
     pub(crate) async fn view(&self) -> Result<View, RpcError> {
         let (chain, archive) = self.source().await?;
-        let view = View::new(chain, archive, self.backend.now_ms());
+        let view = View::new(chain, archive, self.now_ms());
         Ok(view.cancelled_by(self.cancel.clone()))
+    }
+
+    /// Returns the time of this call's reads, in Unix milliseconds.
+    pub(crate) fn now_ms(&self) -> u64 {
+        let earlier = self.retry.as_ref().and_then(RetryInput::now_ms);
+        earlier.unwrap_or_else(|| self.backend.now_ms())
     }
 
     async fn source(&self) -> Result<Source, RpcError> {
@@ -279,6 +290,10 @@ impl Call {
         };
         Ok(match &self.missing {
             Some(missing) if chain.fork().is_some() => {
+                let chain = match &self.retry {
+                    Some(retry) => retry.chain(chain, self.backend.now_ms()).0,
+                    None => chain,
+                };
                 (Arc::new(chain.collecting(missing)), archive)
             }
             _ => (chain, archive),

@@ -17,6 +17,7 @@ mod layers;
 mod loaded;
 mod method_table;
 mod mocks;
+mod moving_keys;
 mod other_servers;
 mod pairs;
 mod predictions;

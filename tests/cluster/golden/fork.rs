@@ -29,9 +29,20 @@ pub(super) async fn make(old: &[String], version: &str) {
     let mut flags = vec!["--data-dir=data", "--fork-url", &network.url];
     flags.extend(["--fork-facts=fork.json", "--dump-state=chain.json"]);
     let mut node = Running::start_through(old, dir.path(), 1, &flags).await;
-    facts(&mut node).await;
+    recorded_requests(&mut node).await;
+    let kept = facts(&mut node).await.to_string();
+    fs::write(dir.path().join("facts.json"), kept).unwrap();
+    let url = format!("http://127.0.0.1:{}", node.port);
+    ended(old, dir.path(), &["backup", "chain.backup", "--url", &url]).await;
+    node.stop().await;
+    pack_dir(dir.path(), &archive(version, "fork"));
+}
+
+/// Sends the requests with which each version has recorded its facts file.
+async fn recorded_requests(node: &mut Running) {
+    facts(node).await;
     for ring in RINGS {
-        slot(&mut node, ring, HEIGHT).await;
+        slot(node, ring, HEIGHT).await;
     }
     node.ask("evm_snapshot", json!([])).await;
     let write = json!([RINGS[1], word(0), word(7)]);
@@ -39,12 +50,6 @@ pub(super) async fn make(old: &[String], version: &str) {
     let write = json!([{"from": DEV[0], "to": STORE, "data": word(0) + &word(7)[2..]}]);
     node.ask("eth_sendTransaction", write).await;
     node.ask("anvil_mine", json!([3])).await;
-    let kept = facts(&mut node).await.to_string();
-    fs::write(dir.path().join("facts.json"), kept).unwrap();
-    let url = format!("http://127.0.0.1:{}", node.port);
-    ended(old, dir.path(), &["backup", "chain.backup", "--url", &url]).await;
-    node.stop().await;
-    pack_dir(dir.path(), &archive(version, "fork"));
 }
 
 /// 5780f8d recorded the network's values of the system contracts as previous values of the trie.
@@ -77,6 +82,12 @@ async fn the_files_of_a_fork_of_an_earlier_version_are_taken() {
         let offline = ["--ephemeral", "--fork-facts=fork.json", "--fork-offline"];
         let mut node = Running::start(dir.path(), 1, &offline).await;
         assert_eq!(slot(&mut node, STORE, 0).await, stored(0));
+        recorded_requests(&mut node).await;
+        assert_eq!(
+            facts(&mut node).await["slots"],
+            kept_facts(dir.path())["slots"],
+            "{version}"
+        );
         node.kill().await;
         let loading = [&offline[..], &["--load-state=chain.json"]].concat();
         let restoring = vec!["--data-dir=restored", "--restore=chain.backup"];

@@ -35,6 +35,16 @@ impl Guesses {
         self.order.is_empty()
     }
 
+    pub(crate) fn keys(&self) -> &[FactKey] {
+        &self.order
+    }
+
+    pub(crate) fn truncate(&mut self, count: usize) {
+        for key in self.order.drain(count.min(self.order.len())..) {
+            self.seen.remove(&key);
+        }
+    }
+
     pub(crate) fn take(&mut self) -> Vec<FactKey> {
         self.seen.clear();
         std::mem::take(&mut self.order)

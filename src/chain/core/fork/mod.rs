@@ -15,6 +15,7 @@ mod network;
 mod own_precompiles;
 pub mod refresh;
 mod replay;
+pub(crate) mod retry;
 #[cfg(test)]
 mod tests;
 

@@ -150,6 +150,12 @@ impl State {
         missing.is_some_and(|missing| !missing.is_empty())
     }
 
+    /// Returns the list in which this state collects unknown keys.
+    #[doc(hidden)]
+    pub fn missing_facts(&self) -> Option<&MissingFacts> {
+        self.known.as_ref()?.missing.as_ref()
+    }
+
     /// Returns the version of the newest facts.
     pub(crate) fn last_facts(&self) -> Option<u64> {
         let known = self.known.as_ref()?;

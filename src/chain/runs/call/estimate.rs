@@ -91,17 +91,29 @@ pub fn estimate_for_sending(
     };
     WithConsole::record(executor_in(block), record_console, |executor| {
         let (mut gas, first_run) = search(precision, context, request, executor)?;
+
+        let missing = later.and_then(|later| later.chain.state().missing_facts());
+        let later = later.filter(|_| missing.is_none_or(|missing| !missing.skips_refinements()));
         let later = later.filter(|later| first_run.reads_time || later.may_leave(&executor.rules));
         for block in later.map_or_else(Vec::new, |later| later.after(context.header, block)) {
+            // A run that costs exactly the same has only other keys, which a fork need not fetch.
+            if let Some(missing) = missing
+                && let spent @ Some(_) = spent_gas(executor, gas)
+                && missing.forget_slots_if(|| {
+                    executor_in(Some(&block))
+                        .is_ok_and(|mut later| spent_gas(&mut later, gas) == spent)
+                })
+            {
+                continue;
+            }
+
             let mut executor = executor_in(Some(&block))?;
             if matches!(succeeds(&mut executor, gas, Some(&first_run)), Ok(true)) {
                 continue;
             }
-            match search(precision, context, request, &mut executor) {
-                Ok((needed, _)) => gas = gas.max(needed),
-                Err(error @ CallError::State(_)) => return Err(error),
-                // No gas would help in that block, for example because a deadline has passed.
-                Err(_) => {}
+            // No gas may help in that block, for example because a deadline has passed.
+            if let Ok((needed, _)) = search(precision, context, request, &mut executor) {
+                gas = gas.max(needed);
             }
         }
         Ok(gas)
@@ -254,6 +266,14 @@ fn succeeds(
             .map(|(result, failures)| result.is_success() && failures.is_within(allowed)),
     };
     Ok(with_intrinsic_gas(run)? == Some(true))
+}
+
+/// Returns the gas that a run spends, if it succeeds.
+fn spent_gas(executor: &mut CallExecutor<'_>, limit: u64) -> Option<u64> {
+    match executor.run(limit) {
+        Ok(ExecutionResult::Success { gas, .. }) => Some(gas.total_gas_spent()),
+        _ => None,
+    }
 }
 
 fn close_enough(low: u64, high: u64) -> bool {

@@ -214,7 +214,7 @@ async fn estimate(call: &Call, asked: Arc<TracedCall>, id: BlockId) -> RpcResult
     let conventions = call.node.conventions;
     let wants_failure = conventions.locates_failures;
     let console = call.printer().wants_console();
-    let (call_gas, now_ms) = (call_gas(call, asked.request.gas), call.backend.now_ms());
+    let (call_gas, now_ms) = (call_gas(call, asked.request.gas), call.now_ms());
     let run = move |chain: &Chain, context: &CallContext<'_>| {
         let (request, state, block) = (&asked.request, asked.state.as_ref(), asked.block.as_ref());
         if !conventions.estimates_unfunded {

@@ -123,7 +123,7 @@ async fn complete(
     }
     let mut request = with_blob_proofs(call, request).await?;
     let call_gas = call.node.limits.call_gas.of(call.group());
-    let (rules, now_ms) = (call.rules.clone(), call.backend.now_ms());
+    let (rules, now_ms) = (call.rules.clone(), call.now_ms());
     // A signed transaction may be meant for a later time.
     let checks_value =
         !call.node.conventions.estimates_unfunded && call.method == "eth_fillTransaction";

@@ -7,7 +7,7 @@ use crate::{
 use alloy::primitives::U64;
 use praline_chain::{
     ForkPoint,
-    facts::{MissingFacts, Speculation},
+    facts::{MissingFacts, RetryInput, Speculation},
     view::View,
 };
 use serde::Deserialize;
@@ -25,29 +25,52 @@ pub(crate) async fn with_facts<T, F: Future<Output = Result<T, RpcError>>>(
 ) -> Result<T, RpcError> {
     let limit = call.node.limits.fork_facts(call.group());
     let (mut speculation, mut repeats, mut last) = (Speculation::new(limit.value), 0, Vec::new());
-    loop {
+    let mut retry = None;
+    let mut version = 0;
+    let error = loop {
         let missing = MissingFacts::default();
-        let result = read(call.collecting(&missing)).await;
+        let result = read(call.collecting(&missing, retry.as_ref())).await;
         let keys = missing.take();
         if keys.is_empty() {
             return result;
         }
+
         // The result was computed with placeholder values.
         drop(result);
         repeats = if keys == last { repeats + 1 } else { 0 };
         if repeats > REPEATS_MAX {
-            return Err(RpcError::server(format!(
-                "cannot read {} as it was at that block",
-                keys[0]
-            )));
+            break RpcError::server(format!("cannot read {} as it was at that block", keys[0]));
         }
-        let round = speculation.next_round(&keys).ok_or_else(|| RpcError::server(format!(
-            "the call needs more new accounts and slots of the live network, and one call may fetch {limit}; split it \
-             into smaller calls"
-        )))?;
+        let Some(round) = speculation.next_round(&keys) else {
+            break RpcError::server(format!(
+                "the call needs more new accounts and slots of the live network, and one call may fetch {limit}; split it \
+                 into smaller calls"
+            ));
+        };
         last = keys;
         let _turn = call.upstream_turn().await;
-        call.backend.fetch_facts(round, hint.clone()).await?;
+        if let Err(error) = call.backend.fetch_facts(round, hint.clone()).await {
+            break error.into();
+        }
+
+        // An earlier chain is of no use without its history, or if its facts no longer arrive.
+        let archive = call.backend.archive();
+        if retry.is_none()
+            || repeats > 0
+            || archive.is_reverted_since(version)
+            || archive.is_pruned_since(version)
+        {
+            retry = Some(RetryInput::default());
+            version = call.backend.local().version();
+        }
+    };
+
+    let missing = MissingFacts::without_refinements();
+    let result = read(call.collecting(&missing, retry.as_ref())).await;
+    if missing.is_empty() {
+        result
+    } else {
+        Err(error)
     }
 }
 
