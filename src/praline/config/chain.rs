@@ -249,7 +249,9 @@ fn dev_options(
             Some(Gas::Number(gas)) => Some(gas),
             Some(Gas::Estimate) | None => None,
         },
+        // geth refuses a tip of 0, so a node with its limits must not suggest one.
         suggested_tip: number(section.suggested_tip)
+            .map(|tip| tip.max(section.geth_limits.into()))
             .map_or(DevOptions::default().suggested_tip, u128::from),
         price_bump_percent: number(mining.price_bump_percent).unwrap_or(PRICE_BUMP_PERCENT),
         slots_in_an_epoch: number(mining.slots_in_an_epoch).unwrap_or_default(),

@@ -64,6 +64,10 @@ pub(super) fn resolve(
     {
         // The block on top of a fork gets this time, so the fork must not report it as ignored.
         (file.chain.clock, file.chain.genesis_timestamp) = (None, None);
+        // The same holds for the gas limit of ganache 6.
+        file.chain
+            .gas_limit
+            .take_if(|_| local.habits.is_of_older_release);
     }
     if server.vm_errors_on_rpc_response && server.throw_on_transaction_failures {
         let key = Key::of("server", "throw_on_transaction_failures");
