@@ -18,10 +18,11 @@ pub(super) async fn resume(
         return Ok(None);
     }
 
-    // A wallet knows a network by its URL and its chain id.
+    // A wallet knows a network by its URL and its chain id. A node with a path of its own is
+    // usually behind another server, such as `hardhat node`, and has another port in each run.
     let chain_id = member.backend().local().settings().chain_id;
-    let address = row.rpc.to_string();
-    let port = address.rsplit(':').next().unwrap_or_default();
+    let is_hidden = shared.config.is_written("server", "rpc_endpoint");
+    let port = if is_hidden { 0 } else { row.rpc.port() };
     let state = user_state_dir()
         .ok_or_else(|| io::Error::other("`--keep-wallets` needs XDG_STATE_HOME or HOME"))
         .map_err(NodeError::io("find", "~"))?;
