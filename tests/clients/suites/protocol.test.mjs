@@ -101,7 +101,12 @@ describe('protocol: errors', { skip: wrongInAnvil }, () => {
     const raw = signed.raw ?? signed;
     const hash = await rpc(urls.at(-1), 'eth_sendRawTransaction', [raw]);
     await receiptOf(urls[0], hash);
-    await onEach((url) => refused(rpc(url, 'eth_sendRawTransaction', [raw]), -32003, /already known|nonce too low/));
+    await onEach(async (url) => {
+      const again = rpc(url, 'eth_sendRawTransaction', [raw]);
+      // While a member is down, a repetition at another node may be a client's failover.
+      if (process.env.PRALINE_TARGET === 'two-of-three' && url !== urls.at(-1)) assert.equal(await again, hash);
+      else await refused(again, -32003, /already known|nonce too low/);
+    });
   });
 
   test('reverts: code 3, words and data', async () => {
