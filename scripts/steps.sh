@@ -63,6 +63,8 @@ step upgrade                 second  alone             20 'build old +rust'     
 step page                    long    alone            290 "$projects browser proxy ~chromium retry" node tests/clients/page/run.mjs
 step tabs                    second  alone            170 "$clients tab browser ~chromium retry" test_tabs
 step gateway                 second  alone            150 "$projects pip proxy ~go"         test_gateway
+step apps                    long    alone            150 "$projects browser ~chromium retry" test_apps
+step everyday                long    alone            130 "$peers recipes-install pytest browser ~chromium retry" test_everyday_failures
 step gateway-faults          weekly  alone            300 "$projects pip ~go"               test_gateway_for_long
 step machines                turns   alone             45 "$clients pip proxy"              node tests/clients/machines/run.mjs
 step web3-own                turns   alone             50 "$clients pytest retry"           test_clients three web3_integration
@@ -80,8 +82,8 @@ step drop-in                 long    shared:projects  450 "$projects recipes-ins
 step projects-on-one         turns   shared:projects   30 "$projects retry"                 node tests/projects/run.mjs one
 step clients-on-three        first   shared           170 "$clients pip"                    test_clients three
 step wheel                   second  shared           300 "$clients +python retry"          tests/python/run.sh
-step plugin                  long    shared           300 "$peers retry"                    test_files plugin/{test,failures.test}.mjs
-step like                    long    shared           250 "$peers retry"                    test_files like/{test,{options,habits,answers}.test}.mjs commands/test.mjs
+step plugin                  long    shared           300 "$peers retry"                    test_files plugin/{test,{failures,node}.test}.mjs
+step like                    long    shared           250 "$peers retry"                    test_files like/{test,{options,habits,answers,combinations}.test}.mjs commands/test.mjs
 step npm                     second  shared           200 'build tab npm-install +python retry' test_npm
 step stand-ins               long    shared           140 "$peers retry"                    test_stand_ins
 step java                    second  shared            60 "$clients ~java"                  tests/java/run.sh
@@ -105,6 +107,7 @@ step amsterdam               weekly  shared:go        600 "$projects pip ~go ~ja
 step newest-geth             weekly  shared:go        300 "$clients ~go"                    tests/go/newest.sh
 step commands                weekly  shared           700 "$peers"                          test_command_lines
 step notices                 weekly  shared           500 '+rust'                           test_files ../npm/notices/test.mjs
+step bundler                 weekly  shared           120 "$projects"                       test_bundler
 step offline                 weekly  shared           140 "$clients pip"                    as_one_test node tests/clients/offline.mjs
 step anvils                  weekly  shared           120 "$projects"                       test_anvils
 step hardhats                weekly  shared           120 "$peers retry"                    test_older_hardhats
@@ -208,7 +211,7 @@ test_whole_sweeps() {
         rust_tests --test cluster -- archive_nodes_give_right_answers forks_dumps_and_restarts
 }
 
-test_fork_seeds() { PRALINE_FORK_SEEDS=2000 count_rust_tests cargo test --locked -p praline-upstream completeness; }
+test_fork_seeds() { PRALINE_FORK_SEEDS=2000 count_rust_tests cargo test --locked --workspace --lib -- completeness moving_keys; }
 
 # With both steps, the two systems also exchange a directory.
 test_windows() { if is_selected arm64; then scripts/test_system.sh windows arm64; else scripts/test_system.sh windows; fi; }
@@ -234,7 +237,7 @@ test_folder() {
 # Call trees, failed checks and storage layouts need a real compiler, so they have few unit tests.
 # This selection runs for every commit, however slow the machine is.
 test_debugger() {
-    test_files stacks/{lines,why}.test.mjs coverage/checks.test.mjs &&
+    test_files stacks/{lines,why,agreement}.test.mjs coverage/checks.test.mjs &&
         PRALINE_COVERAGE_SETS=misleading,variables-5 test_files coverage/values.test.mjs
 }
 
@@ -252,6 +255,12 @@ test_gateway() {
 }
 
 test_gateway_for_long() { PRALINE_FAULTS=60 test_gateway; }
+
+test_apps() { scripts/npm_install.sh tests/projects/apps && test_files apps/{test,wallets.test}.mjs; }
+
+test_bundler() { scripts/npm_install.sh tests/projects/apps/bundler && test_files apps/bundler/test.mjs; }
+
+test_everyday_failures() { scripts/npm_install.sh tests/projects/stacks/everyday && test_files stacks/everyday/test.mjs; }
 
 test_anvils() { scripts/npm_install.sh tests/projects/anvils && test_files anvils/test.mjs; }
 

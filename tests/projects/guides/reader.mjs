@@ -70,7 +70,7 @@ export async function follow(shell, text) {
     const [file, flags] = [/^\/\/ (\S+\.\w+)\n/.exec(block)?.[1], /^(?:npx praline-node|praline)((?: --.*)?)\n$/.exec(block)?.[1]];
     if (file) {
       mkdirSync(dirname(join(shell.cwd, file)), { recursive: true });
-      writeFileSync(join(shell.cwd, file), block);
+      writeFileSync(join(shell.cwd, file), block.replaceAll('http://127.0.0.1:8545', shell.url));
     } else if (flags !== undefined) {
       node = await shell.serve(flags.replace('0.0.0.0', '127.0.0.1').split(' ').slice(1));
     } else if (language === 'sh') {

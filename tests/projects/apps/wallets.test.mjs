@@ -1,0 +1,94 @@
+// Tests `--keep-wallets` together with mining modes, imitation, forks and dumps.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
+import { JsonRpcProvider, Wallet } from 'ethers';
+import { shellOf } from '../guides/reader.mjs';
+import { clientOf, startNode, temporary } from '../node.mjs';
+
+const wallet = Wallet.fromPhrase(`${'test '.repeat(11)}junk`);
+
+async function start(t, flags) {
+  const shell = await shellOf(t, { variables: { XDG_STATE_HOME: temporary(t) } });
+  const { call } = clientOf(shell.url);
+  const chain = {
+    call,
+    url: shell.url,
+    node: await shell.serve(flags),
+    head: async () => Number(await call('eth_blockNumber')),
+    async send(nonce) {
+      const transfer = {
+        to: wallet.address,
+        nonce,
+        chainId: 31337,
+        gasLimit: 21_000,
+        gasPrice: 1e10,
+      };
+      return call('eth_sendRawTransaction', await wallet.signTransaction(transfer));
+    },
+    mined: (hash) => chain.node.until(new RegExp(`Transaction: ${hash}`, 'g')),
+    async restart(signal) {
+      chain.node.child.kill(signal);
+      await chain.node.ended;
+      chain.node = await shell.serve(flags);
+    },
+  };
+  return chain;
+}
+
+for (const mode of ['--nodes 3', '--block-time 1', '--like hardhat']) {
+  test(`${mode}: late transactions are all mined, and only a lasting gap is closed`, async (t) => {
+    const { send, mined, node } = await start(t, ['--keep-wallets', ...mode.split(' ')]);
+    const hashes = [];
+    for (const nonce of [21, 20, 9, 8, 7, 1, 2, 3, 4, 5, 6, 0]) {
+      hashes.push(await send(nonce));
+      await setTimeout(250);
+    }
+    await Promise.all(hashes.map(mined));
+    assert.deepEqual(node.output.match(/from \d+ to \d+/g), ['from 10 to 20']);
+  });
+
+  test(`${mode}: without the flag, a stale nonce gets the advice`, async (t) => {
+    const { send, node } = await start(t, mode.split(' '));
+    await Promise.allSettled([send(5)]);
+    await node.until(/nonce that is too high.*--keep-wallets/g);
+  });
+}
+
+for (const mode of ['--nodes 1', '--state chain.json', '--fork-url']) {
+  test(`${mode}: block numbers only grow, except by a revert`, async (t) => {
+    const network = mode === '--fork-url' ? [(await startNode(t, ['--nodes', '1'])).url] : [];
+    const { call, head, restart, send, mined } = await start(t, [
+      '--keep-wallets',
+      ...mode.split(' '),
+      ...network,
+    ]);
+    const snapshot = await call('evm_snapshot');
+    await call('hardhat_mine', 1000);
+    await call('evm_revert', snapshot);
+    assert.equal(await head(), 0);
+    await mined(await send(3));
+
+    await restart('SIGKILL');
+    assert.equal(await head(), 1001);
+    await call('anvil_reset', network[0] ? { forking: { jsonRpcUrl: network[0] } } : {});
+    assert.equal(await head(), 1002);
+    await restart('SIGINT');
+    const { number, timestamp } = await call('eth_getBlockByNumber', 'latest', false);
+    assert.equal(Number(number), 1003);
+    assert.ok(timestamp - Date.now() / 1000 < 10);
+  });
+}
+
+test('a listener of ethers 6 hears the next chain', { timeout: 60_000 }, async (t) => {
+  const { call, restart, url, node } = await start(t, ['--keep-wallets']);
+  const provider = new JsonRpcProvider(url, 31337, { staticNetwork: true, pollingInterval: 100 });
+  t.after(() => provider.destroy());
+  const heard = new Promise((resolve) => provider.on({ topics: [] }, resolve));
+  await node.until(/eth_getFilterChanges[^]*eth_blockNumber[^]*eth_blockNumber/g);
+
+  await restart('SIGKILL');
+  const hash = await call('eth_sendTransaction', { data: '0x5f5fa0' });
+  assert.equal((await heard).transactionHash, hash);
+});
