@@ -18,7 +18,9 @@ pub use praline_chain_core::{
 };
 
 #[doc(hidden)]
-pub use praline_chain_core::{SnapshotSizes, catalogue, memo, policy, refresh, secrets};
+pub use praline_chain_core::{
+    RetryInput, SnapshotSizes, catalogue, memo, policy, refresh, secrets,
+};
 
 #[cfg(feature = "disk")]
 pub use praline_chain_core::disk;

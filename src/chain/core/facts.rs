@@ -18,8 +18,6 @@ use serde::{Deserialize, Serialize};
 use std::{fmt, sync::Arc};
 
 #[doc(hidden)]
-#[doc(hidden)]
-pub use crate::fork::retry::RetryInput;
 pub(crate) use speculation::Guesses;
 pub use speculation::Speculation;
 

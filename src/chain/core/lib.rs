@@ -85,7 +85,7 @@ pub use replication::{
 pub use replication::{footprint::SnapshotSizes, memo};
 #[doc(hidden)]
 pub use {
-    fork::refresh,
+    fork::{refresh, retry::RetryInput},
     replication::{catalogue, policy, secrets},
 };
 

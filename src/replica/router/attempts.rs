@@ -2,7 +2,7 @@
 
 use parking_lot::Mutex;
 use praline_chain::{
-    facts::RetryInput,
+    RetryInput,
     session::{Anchor, Sessions},
 };
 use praline_types::RequestId;

@@ -4,8 +4,9 @@
 use super::Router;
 use futures::channel::oneshot;
 use praline_chain::{
+    RetryInput,
     evm::{execute::ExecutionError, time_limit::TimeLimit},
-    facts::{FactKey, RetryInput, Speculation},
+    facts::{FactKey, Speculation},
 };
 use std::{
     collections::{HashSet, VecDeque},

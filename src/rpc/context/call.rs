@@ -15,13 +15,13 @@ use crate::protocol::{error::RpcError, format::Json, limits::Group, params::Budg
 use alloy::eips::{BlockId, BlockNumberOrTag};
 use futures::{FutureExt as _, future::select};
 use praline_chain::{
-    Chain,
+    Chain, RetryInput,
     archive::{Archive, StoreError},
     block::BlockRecord,
     cancel::CancelFlag,
     chaos::UrlId,
     command::Rule,
-    facts::{MissingFacts, RetryInput},
+    facts::MissingFacts,
     state::StateRead,
     view::{View, ViewError},
 };

@@ -75,10 +75,6 @@ impl Context {
             && !self.node.wallets.has_had_filter.load(Relaxed)
         {
             self.recommend_keeping_wallets("polls a filter that this chain does not have");
-        } else if method == "eth_sendRawTransaction"
-            && error.message().starts_with("Nonce too high")
-        {
-            self.recommend_keeping_wallets("has sent a nonce that is too high");
         }
     }
 

@@ -92,7 +92,7 @@ impl RpcServer {
 
     /// Restores the filters of the previous run, and records what clients see of this one.
     #[doc(hidden)]
-    pub fn remember_clients(&self, memory: &Arc<crate::ClientMemory>) {
+    pub fn remember_clients(&self, memory: &Arc<crate::context::wallets::ClientMemory>) {
         memory.attach(self.urls.main.context());
     }
 }

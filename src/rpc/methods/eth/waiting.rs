@@ -122,6 +122,9 @@ pub(super) async fn until_nonce_is_next(call: &Call, write: &Write) -> Result<()
             select(&mut deadline, changed).await,
             Either::Right((Ok(()), _))
         ) {
+            if matches!(write, Write::Transaction(_)) {
+                call.recommend_keeping_wallets("has sent a nonce that is too high");
+            }
             return Ok(());
         }
     }

@@ -6,8 +6,8 @@ use crate::{
 };
 use alloy::primitives::U64;
 use praline_chain::{
-    ForkPoint,
-    facts::{MissingFacts, RetryInput, Speculation},
+    ForkPoint, RetryInput,
+    facts::{MissingFacts, Speculation},
     view::View,
 };
 use serde::Deserialize;
