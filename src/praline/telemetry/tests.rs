@@ -162,6 +162,7 @@ Derivation path: m/44'/60'/0'/0/
 Chain ID:        31337
 Nodes:           node1 at port 8545, node2 at port 8546
 Data:            in memory
+Artifacts:       no project found; for names and lines, pass `--artifacts DIR`
 
 To look inside, open http://127.0.0.1:8545 in a browser.
 Connect your wallet, your tests or cast to any node.
@@ -492,6 +493,6 @@ fn on_a_terminal_an_explained_failure_begins_with_its_cause_and_has_no_json() {
     assert_eq!(
         stdout.text().replace('\u{1b}', ""),
         "\n  [1;31m✗ reverted with Sold()[0m\n[2m    at ERC20._burn (@oz/ERC20.sol:9)[0m\n    at Shop.buy (src/Shop.sol:3)\n    \
-         [2min eth_fillTransaction[0m Shop.buy() from Account 0\n\n[2m✗ the same failure[0m\n"
+         [2min eth_fillTransaction[0m Shop.buy() from Account 0\n\n[2m✗ the same failure in Shop.buy[0m\n"
     );
 }

@@ -39,7 +39,7 @@ async fn a_first_start_has_no_warning_and_fits_one_screen() {
         let is_dev = env!("PRALINE_BUILD_PROFILE") == "debug";
         assert_eq!(slow_build.len(), usize::from(is_dev), "{stdout}");
         let screen = banner.len() - for_scripts.count() - 3;
-        assert!(screen <= 37 + usize::from(nodes), "{}", program.stdout());
+        assert!(screen <= 38 + usize::from(nodes), "{}", program.stdout());
         let url = format!("http://127.0.0.1:{port}");
         let status = run(dir.path(), ["status", "--url", &url]).await;
         assert_eq!(status.status.code(), Some(0), "{}", status.stderr);

@@ -227,10 +227,14 @@ async fn the_output_is_anvils_and_a_file_gets_it_with_times() {
     program.until_printed("RPC request failed:", 1).await;
     let stdout = program.stdout();
     let block = format!(
-        "\n    Transaction: {}\n    Gas used: 21170\n    Error: reverted with: EvmError: Revert\n\n    Block Number: 1\n    Block Hash: 0x",
+        "\n    Transaction: {}\n    Gas used: 21170\n    Error: reverted with: EvmError: Revert\n    at 0x",
         hash.as_str().unwrap()
     );
     assert!(stdout.contains(&block), "{stdout}");
+    assert!(
+        stdout.contains("\n\n    Block Number: 1\n    Block Hash: 0x"),
+        "{stdout}"
+    );
     assert!(stdout.contains("\neth_sendTransaction\n"), "{stdout}");
     let path = dir.path().join("log.txt");
     let log = until_written(&path, "RPC request failed:").await;

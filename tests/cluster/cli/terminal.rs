@@ -73,12 +73,12 @@ async fn urls_come_first_amounts_have_units_and_a_failure_is_printed_once() {
     assert!(place("ws://127.0.0.1:") < place("Available Accounts"));
     assert!(place(".transfer(to: Account 1, value: 2.5 USDX)") < place("value: max)"));
     assert_eq!(
-        screen.matches("✗ execution reverted").count(),
+        screen.matches("✗ reverted without a reason").count(),
         1,
         "{screen}"
     );
-    assert!(place("✗ the same failure") < place("✗ reverted with"));
-    assert!(place("✗ reverted with") < place("0 ETH to 0x2222"));
+    assert!(place("✗ the same failure") < place("✗ reverted with:"));
+    assert!(place("✗ reverted with:") < place("2222 from Account 0"));
 }
 
 #[tokio::test]
@@ -87,7 +87,7 @@ async fn a_failure_is_red_and_a_request_is_faint() {
         return;
     };
     for text in [
-        "\u{1b}[1;31m✗ execution reverted",
+        "\u{1b}[1;31m✗ reverted without a reason",
         "\u{1b}[2meth_call\u{1b}[0m",
         "\nListening on 127.0.0.1:",
     ] {
