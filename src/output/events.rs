@@ -200,7 +200,8 @@ impl Printer {
                     "{mark}RPC request failed:\n    Request: {method} {asked}\n    Error: {message}\n"
                 );
                 // Tools count the three lines above, so only the explanation is left out.
-                let repeated = format!("{text}    The same failure as before\n");
+                let earlier = link.as_deref().unwrap_or_default();
+                let repeated = format!("{text}    This failure was explained earlier: {earlier}\n");
                 if let Some(explanation) = explanation {
                     let _ = writeln!(text, "    {explanation}");
                 }

@@ -15,7 +15,12 @@ use praline_chain::{
     pool::Pool,
 };
 use praline_types::{RequestId, task::block_in_place};
-use std::{collections::BTreeMap, mem, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeMap,
+    mem,
+    sync::{Arc, Once},
+    time::Duration,
+};
 
 /// The number of moves from which other writes wait.
 const MOVES_TO_HOLD_WRITES: u32 = 2;
@@ -125,6 +130,15 @@ impl Retries {
             .iter()
             .filter(|(_, waiter)| waiter.moves > 0 && Arc::ptr_eq(&waiter.attempt, attempt));
         if let Some((id, waiter)) = moved.max_by_key(|(_, waiter)| waiter.moves) {
+            static SAID: Once = Once::new();
+            SAID.call_once(|| {
+                tracing::warn!(
+                    "transaction {} has other storage keys in each block, so mining pauses while \
+                     Praline fetches them; later pauses are not reported",
+                    waiter.hash
+                );
+            });
+
             // The transactions of one block share a limit.
             let end_ms = self
                 .hold

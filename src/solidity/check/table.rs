@@ -111,7 +111,12 @@ impl<'a, 'n> Table<'a, 'n> {
             && kind == "bool"
             && self.values.iter().all(|value| value.name != name)
         {
-            let mut returned = CheckedValue::fact(&name, U256::ZERO, "false".to_owned(), "");
+            let mut returned = CheckedValue::fact(
+                &name,
+                U256::ZERO,
+                "false".to_owned(),
+                "returned without a revert",
+            );
             returned.origin = Origin::Call;
             self.values.insert(0, returned);
         }

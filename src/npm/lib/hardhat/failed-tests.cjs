@@ -65,7 +65,7 @@ async function report() {
   const texts = await explanations(executions ?? []);
   // Reporters take lines that begin with `at` for frames of JavaScript, and move or drop them.
   const lines = texts.join('\n').replaceAll(/^/gm, '| ');
-  return texts.length > 0 ? `\n\nFailures on the chain of this test:\n${lines}` : '';
+  return texts.length > 0 ? `\n\nFailures on the chain of this test, including any that it expected:\n${lines}` : '';
 }
 
 /** Fetches what explains the failures so far, while their chain still has them. */
