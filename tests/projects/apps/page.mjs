@@ -39,7 +39,7 @@ window.ethereum = {
   async request({ method, params }) {
     if (/accounts$/i.test(method)) return [account.address];
     if (method === 'eth_call') return read(method, params[0]);
-    if (method !== 'eth_sendTransaction') return signer.request({ method, params });
+    if (!method.endsWith('_sendTransaction')) return signer.request({ method, params });
 
     const nonce = Math.max(
       nextNonce,
