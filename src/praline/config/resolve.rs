@@ -58,10 +58,8 @@ pub(super) fn resolve(
     local.keeps_wallets = file.cluster.keep_wallets;
     local.measures = measures(file.measure, &origins)?;
     let server = file.server;
-    if server
-        .like
-        .is_some_and(|like| like.persona().starts_like_ganache)
-    {
+    let persona = server.like.map(praline_rpc::Like::persona);
+    if persona.is_some_and(|persona| persona.starts_like_ganache) {
         // The block on top of a fork gets this time, so the fork must not report it as ignored.
         (file.chain.clock, file.chain.genesis_timestamp) = (None, None);
         // The same holds for the gas limit of ganache 6.

@@ -138,7 +138,7 @@ impl RequestLog for NodeOutput {
 
     fn failed(&self, method: &str, params: &str, message: &str) {
         self.print(|printer, origin| {
-            printer.failed_request_of(origin, (method, params), message, None)
+            printer.failed_request_of(origin, (method, params), message, None);
         });
     }
 
@@ -193,7 +193,7 @@ impl Narrator for NodeOutput {
     fn explained(&self, method: &str, params: &str, message: &str, explanation: &str) {
         let request = (method, params);
         self.print(|printer, origin| {
-            printer.failed_request_of(origin, request, message, Some(explanation))
+            printer.failed_request_of(origin, request, message, Some(explanation));
         });
     }
 }

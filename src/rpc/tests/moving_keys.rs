@@ -288,7 +288,7 @@ async fn a_hold_that_was_too_short_doubles() {
         writer_pause_ms: Some(1_500),
         ..ATTESTATION
     };
-    assert!((15..=30).contains(&case.run().await.as_secs()));
+    assert!((15..=30).contains(&Box::pin(case.run()).await.as_secs()));
 }
 
 #[tokio::test(start_paused = true)]

@@ -90,7 +90,7 @@ fn check_fields(o: &mut Object<'_>, trace: &StackTrace, check: &Check) {
     o.list("values", |list| {
         for value in &check.values {
             Object::write(list.next(), |o| {
-                value_fields(o, value, trace.presentation.readable(value))
+                value_fields(o, value, trace.presentation.readable(value));
             });
         }
     });

@@ -145,7 +145,7 @@ impl Upstream for Network {
                 FactKey::Slot(CONTRACT, slot) => {
                     facts
                         .slots
-                        .push((CONTRACT, slot, keccak256(B256::from(slot)).into()))
+                        .push((CONTRACT, slot, keccak256(B256::from(slot)).into()));
                 }
                 FactKey::Slot(address, slot) => facts.slots.push((address, slot, U256::ZERO)),
                 FactKey::BlockHash(number) => facts.block_hashes.push((number, B256::ZERO)),
