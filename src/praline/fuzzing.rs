@@ -28,6 +28,9 @@ pub const TARGETS: &[Target] = &[
     ("rpc_body", praline_rpc::fuzz_body),
     ("raw_transaction", raw_transaction),
     ("rlp_blocks", rlp_blocks),
+    ("solidity_source", praline_solidity::fuzz::source),
+    ("artifact", praline_solidity::fuzz::artifact),
+    ("command_line", crate::cli::fuzz_command_line),
 ];
 
 /// Runs the target with a name.

@@ -28,6 +28,9 @@ pub mod check;
 mod code_map;
 mod coverage;
 mod decode;
+#[cfg(feature = "fuzzing")]
+#[doc(hidden)]
+pub mod fuzz;
 mod gaps;
 mod gas;
 mod infer;

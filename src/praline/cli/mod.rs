@@ -295,3 +295,17 @@ fn run(task: Task, printer: &Printer) -> Result<(), CliError> {
         Command::Sim(flags) => sim::run(flags),
     }
 }
+
+/// Reads a command line, with one word on each line, as far as that starts nothing.
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) fn fuzz_command_line(data: &[u8]) {
+    let typed: Vec<_> = String::from_utf8_lossy(data)
+        .split('\n')
+        .map(Into::into)
+        .collect();
+    let words = dialect::read(&typed).words;
+    match flags::command_for(&words).try_get_matches_from(&words) {
+        Ok(matches) => drop(flags::settings(&matches)),
+        Err(error) => drop(tips::improve(error, &words)),
+    }
+}

@@ -9,14 +9,20 @@ use proptest::{
 };
 use std::{fs, path::Path};
 
-/// How often each file is spoiled.
+/// How often each file is spoiled. `PRALINE_FUZZ=TARGET=ROUNDS` runs one target for longer.
 const ROUNDS: usize = 100;
 
 #[test]
 fn corpus_files_and_their_mutations_cause_no_panic() {
     let corpora = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fuzz/corpus");
     let mut runner = TestRunner::new_with_rng(Config::default(), super_seed());
-    for (name, target) in TARGETS {
+    let chosen = std::env::var("PRALINE_FUZZ").unwrap_or_default();
+    let chosen = chosen.split_once('=');
+    let rounds = chosen.map_or(ROUNDS, |(_, rounds)| rounds.parse().unwrap());
+    for (name, target) in TARGETS
+        .iter()
+        .filter(|(name, _)| chosen.is_none_or(|(one, _)| one == *name))
+    {
         let mut files: Vec<_> = fs::read_dir(corpora.join(name))
             .unwrap_or_else(|error| panic!("no corpus for {name}: {error}"))
             .map(|entry| entry.unwrap().path())
@@ -26,10 +32,75 @@ fn corpus_files_and_their_mutations_cause_no_panic() {
         for file in files {
             let bytes = fs::read(file).unwrap();
             target(&bytes);
-            for _ in 0..ROUNDS {
-                target(&spoiled(&mut runner, bytes.clone()));
+            for _ in 0..rounds {
+                let input = spoiled(&mut runner, bytes.clone());
+                let ended = std::panic::catch_unwind(|| target(&input));
+                assert!(ended.is_ok(), "{name}: {}", input.escape_ascii());
             }
         }
+    }
+}
+
+/// Mutations rarely nest deeply or double a cost at each step, so these sources do.
+#[test]
+fn extreme_sources_neither_overflow_the_stack_nor_stall() {
+    let nested =
+        |open: &str, inner: &str, close: &str| open.repeat(3_000) + inner + &close.repeat(3_000);
+    let chain = |link: &str| {
+        let numbered = |n: usize| {
+            link.replace('#', &n.to_string())
+                .replace('@', &(n + 1).to_string())
+        };
+        (0..300).map(numbered).collect::<String>()
+    };
+    let bodies = [
+        nested("{", "", "}"),
+        nested("if (a) b(); else ", ";", ""),
+        nested("a ? b : (", "c", ")") + ";",
+        format!("assembly {{ {} }}", nested("if x {", "", "}")),
+        nested("try a() {} catch {", "", "}"),
+    ];
+    let members = [
+        nested("mapping(uint => ", "uint", ")") + " m;",
+        nested("", "uint", "[2]") + " a;",
+        format!("uint[{}] a;", nested("(", "1", ")")),
+        format!("uint[{}] a;", nested("2 ** ", "1", "")),
+        chain("uint constant K# = K@ + K@ + K@ + K@;") + "uint[K0] a;",
+        chain("struct S# { S@ a; S@ b; S@ c; }")
+            + "struct S300 { uint a; } S0 s; function f(S0 memory s) public {}",
+        chain("function g#() internal { g@(); g@(); }") + "function f() public { g0(); }",
+        "struct S { S a; S b; } S s; uint constant K = K * K; uint[K] a; type T is T; T t;"
+            .to_owned(),
+    ];
+    let files = [
+        chain("contract A# is A@, B@ {} contract B# is A@, B@ {}") + "contract C is A0 {}",
+        chain("contract A# is A@, B@ {} contract B# is A@, B@ {}")
+            + "contract A300 {} contract B300 {} contract C is A272 {}",
+        "import {C as D} from './Other.sol'; contract C is C, D, D {}".to_owned(),
+    ];
+
+    let functions = bodies.map(|body| format!("function f() public {{ {body} }}"));
+    let contracts = functions
+        .into_iter()
+        .chain(members)
+        .map(|member| format!("contract C {{ {member} }}"));
+    for source in contracts.chain(files) {
+        let (done, ended) = std::sync::mpsc::channel();
+        let start: String = source.chars().take(70).collect();
+        let read = move || {
+            praline_solidity::fuzz::source(source.as_bytes());
+            done.send(()).unwrap();
+        };
+        std::thread::Builder::new()
+            .name(start.clone())
+            .spawn(read)
+            .unwrap();
+        assert!(
+            ended
+                .recv_timeout(std::time::Duration::from_mins(1))
+                .is_ok(),
+            "{start}"
+        );
     }
 }
 
@@ -72,7 +143,8 @@ fn spoiled(runner: &mut TestRunner, mut bytes: Vec<u8>) -> Vec<u8> {
             continue;
         }
         let place = usize::from(place) % bytes.len();
-        match kind % 5 {
+        match kind % 6 {
+            5 => bytes[place] = bytes[(place + usize::from(value)) % bytes.len()],
             0 => bytes[place] = value,
             1 => bytes[place] ^= 1 << (value % 8),
             2 => bytes.truncate(place),

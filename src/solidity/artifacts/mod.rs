@@ -300,6 +300,12 @@ fn value(json: &RawValue) -> Value {
     serde_json::from_str(json.get()).unwrap_or_default()
 }
 
+#[cfg(feature = "fuzzing")]
+pub(crate) fn bundle_of(text: &[u8]) -> Option<Bundle> {
+    let path = "C.sol/C.json";
+    Some(parse(path, text).ok()?.bundle(path))
+}
+
 impl Artifacts {
     /// Creates the reader of a directory, which may not exist yet. `limit` bounds the size of each file.
     #[allow(clippy::needless_pass_by_value)] // a released signature
