@@ -182,9 +182,11 @@ async fn reset(call: Call, options: Option<ResetOptions>) -> RpcResult {
 }
 
 async fn replace_chain(call: Call, mut options: ResetOptions) -> RpcResult {
-    // Scripts for anvil name the URL that is in use, which changes nothing that needs a guard.
+    // Scripts for anvil name the URL that is in use, also where they may not choose one.
     if let Some((target, upstream)) = options.target.as_mut().zip(call.backend.upstream()) {
-        target.url.take_if(|url| upstream.uses(url));
+        target
+            .url
+            .take_if(|url| upstream.uses(url) && check_url(&call, call.method).is_err());
     }
     if options.keeps_changes {
         return super::refresh::refresh(&call, options.target.unwrap_or_default(), options.is_dry)
