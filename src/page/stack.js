@@ -66,7 +66,8 @@ export function stackTrace(stack, withExcerpt = true) {
 }
 
 /**
- * Shows the innermost line of the project with the lines around it, and the functions that led to it.
+ * Shows the innermost line of the project with the lines around it, and the functions that led to
+ * it.
  *
  * @param {Stack} [stack]
  */

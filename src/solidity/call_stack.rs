@@ -139,8 +139,8 @@ impl<'a> Program<'a> {
         }
     }
 
-    /// Returns the fallback or receive function whose modifier has this span. No instruction of the dispatcher belongs
-    /// to such a function.
+    /// Returns the fallback or receive function whose modifier has this span. No instruction of the
+    /// dispatcher belongs to such a function.
     fn unmapped_entry(&self, entry: Option<&str>, span: &Span<'_>) -> Option<Span<'a>> {
         let name = entry.filter(|name| [FALLBACK, RECEIVE].contains(name))?;
         let mut callers = self.map.functions(name);

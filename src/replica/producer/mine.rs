@@ -318,7 +318,8 @@ impl Producer {
             let is_over = self.time_to_build();
             let limit = Some(self.block_limit(&is_over));
             let built = chain.build_block_within(chain.pool(), timestamp, limit);
-            // A block that lacks facts begins an entry, so that its next attempt has the same parent.
+            // A block that lacks facts begins an entry, so that its next attempt has the same
+            // parent.
             if at > 0
                 && built
                     .as_ref()

@@ -117,7 +117,8 @@ impl Retries {
         same.map(|attempt| attempt.timestamp)
     }
 
-    /// Gives the hold to the transaction of this attempt that has moved most, unless another has it.
+    /// Gives the hold to the transaction of this attempt that has moved most, unless another has
+    /// it.
     fn begin_hold(&mut self, attempt: &Arc<Attempt>, now_ms: u64) {
         if let Some(hold) = &mut self.hold
             && let Some(holder) = self.waiters.get(&hold.id)

@@ -128,8 +128,8 @@ fn trace_of(
     })
 }
 
-/// Measures a call that failed with `error`, and prints and keeps its stack trace. Returns the error
-/// with its cause.
+/// Measures a call that failed with `error`, and prints and keeps its stack trace. Returns the
+/// error with its cause.
 pub(crate) async fn report_call(
     call: &Call,
     traced: Arc<TracedCall>,

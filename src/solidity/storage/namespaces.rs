@@ -1,5 +1,5 @@
-//! Adds the members of ERC-7201 namespaces and of diamond storage to a layout. A comment may declare
-//! a namespace, but only the assembly that points its struct to a slot decides where it is.
+//! Adds the members of ERC-7201 namespaces and of diamond storage to a layout. A comment may
+//! declare a namespace, but only the assembly that points its struct to a slot decides where it is.
 
 use super::{
     constants::{evaluate, namespace_slot},

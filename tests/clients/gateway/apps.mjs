@@ -143,8 +143,8 @@ export const goApp =
     programApp(process.env.PRALINE_GO_APP, [url, sender.privateKey, address]);
 
 /**
- * Runs apps while `faults` runs, and compares their sends and events with the chain's. `faults` gets
- * a function that waits until each app has made progress.
+ * Runs apps while `faults` runs, and compares their sends and events with the chain's. `faults`
+ * gets a function that waits until each app has made progress.
  */
 export async function survive(t, cluster, makers, faults) {
   const { url } = cluster;

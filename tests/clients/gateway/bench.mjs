@@ -1,4 +1,5 @@
-// Measures a gateway beside direct connections and the manual's HAProxy: `scripts/bench.sh --gateway`.
+// Measures a gateway beside direct connections and the manual's HAProxy: `scripts/bench.sh
+// --gateway`.
 
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';

@@ -1,5 +1,5 @@
-// An app that shows a stored number and its events. Like MetaMask, its wallet ignores a block number
-// that has not grown, caches reads by block, and never uses a nonce twice.
+// An app that shows a stored number and its events. Like MetaMask, its wallet ignores a block
+// number that has not grown, caches reads by block, and never uses a nonce twice.
 
 /* global document, window */
 

@@ -1,4 +1,5 @@
-// Stack traces agree with call trees, storage gets its names, and projects and repetitions are found.
+// Stack traces agree with call trees, storage gets its names, and projects and repetitions are
+// found.
 
 import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';

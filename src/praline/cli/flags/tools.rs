@@ -87,7 +87,8 @@ pub(in crate::cli) struct StatusFlags {
 
 #[derive(Debug, Args)]
 pub(in crate::cli) struct GatewayFlags {
-    /// URL of each member, for example http://127.0.0.1:9545 [default: the members in the config file]
+    /// URL of each member, for example http://127.0.0.1:9545 [default: the members in the config
+    /// file]
     #[arg(value_name = "URL")]
     pub(in crate::cli) urls: Vec<String>,
     #[command(flatten)]

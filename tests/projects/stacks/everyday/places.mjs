@@ -1,4 +1,5 @@
-// Runs the scenes in the places where people look, and returns the text that each scene shows there.
+// Runs the scenes in the places where people look, and returns the text that each scene shows
+// there.
 
 import { once } from 'node:events';
 import { cpSync, symlinkSync, writeFileSync } from 'node:fs';
