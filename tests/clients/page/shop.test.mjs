@@ -339,8 +339,8 @@ test('the terminal has one block of lines for each transaction', async () => {
   await program.until(/Error: execution reverted.*\n {4}Bank\.initialize\(owner_: Account 0, token_: Account 0\) from Account 0\n {4}reverted with InvalidInitialization\(\)\n {4}at Bank\./g);
   const lines = [
     `    Router.route(amount: 5, bps: 1) from Account 0\nrouting 5\n    Transaction: ${hashes.tooSmall}\n    Gas used: N\n` +
-      '    Error: reverted with TooSmall(given: 5, least: 10)\n    at Fees.fee (sources/Router.sol:13)\n    at Router.route (sources/Router.sol:36)\n' +
-      '    if (amount < 10) revert TooSmall(amount, 10);\n      amount  5, an argument of fee\n' +
+      '    Error: reverted with TooSmall(given: 5, least: 10)\n    at Fees.fee (sources/Router.sol:13)\n' +
+      '    if (amount < 10) revert TooSmall(amount, 10);\n      amount  5, an argument of fee\n    at Router.route (sources/Router.sol:36)\n' +
       `    Debug: URL/#/tx/${hashes.tooSmall}\n\n    Block Number: `,
     '    deploy Dollar(supply: 1000000000000) from Account 0\n    Transaction: ',
     '    deploy Badge by CREATE2 at ',

@@ -96,9 +96,9 @@ test('a layout that is derived from the sources is the compiler’s', async () =
 test('a derived layout stops where it would have to guess', async () => {
   for (const [text, labels] of [
     ['contract A is Missing { uint a; }', []],
-    ['contract A layout at 2**200 { uint a; }', []],
+    ['contract A layout at 200 % 7 { uint a; }', []],
     ['contract A { uint a; function () external hook; uint b; }', ['a']],
-    ['contract A { uint a; uint[8 / 2] list; uint b; }', ['a']],
+    ['contract A { uint a; uint[8 % 3] list; uint b; }', ['a']],
   ]) {
     const { storage, isComplete } = await layoutOf({ name: 'A', sources: [{ text }] });
     assert.deepEqual([storage.map(({ label }) => label), isComplete], [labels, false], text);
