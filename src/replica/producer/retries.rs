@@ -27,7 +27,7 @@ const MOVES_TO_HOLD_WRITES: u32 = 2;
 /// The length of a transaction's first hold. It doubles whenever it was too short.
 const HOLD_MS_FIRST: u64 = 15_000;
 const HOLD_MS_MAX: u64 = 120_000;
-/// The time in which a request returns once its facts are known, unless its client is gone.
+/// The timeout for the retry of a request, counted from the arrival of its facts.
 const RETURN_MS: u64 = 3_000;
 /// The time between two looks at a hold.
 const CHECK_MS: u64 = 100;

@@ -95,7 +95,7 @@ impl ClientMemory {
     )]
     pub(crate) fn attach(self: &Arc<Self>, context: &Context) {
         for (id, kind) in &self.restored {
-            // If the limits have no room for it, the client learns that its filter is gone.
+            // A filter that exceeds a limit is not restored, and its next poll fails.
             let _ = context
                 .filters
                 .create_as(id.clone(), kind.clone(), Group::Local);

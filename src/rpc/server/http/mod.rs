@@ -46,6 +46,10 @@ use std::{convert::Infallible, sync::Arc};
 const SECRET_PATH: &str = "/secret/";
 
 /// Handles one HTTP request.
+#[expect(
+    clippy::too_many_lines,
+    reason = "a nested future is copied for each request"
+)]
 pub(super) async fn respond(
     mut request: Request<Incoming>,
     shared: &Arc<Shared>,
@@ -106,17 +110,7 @@ pub(super) async fn respond(
             Err(error) => refused = Some(error.into()),
         }
     }
-    Ok(respond_here(request, caller, refused, shared, link).await)
-}
 
-/// Serves a request that is not relayed, or sends its refusal, with the headers for web pages.
-async fn respond_here(
-    request: Request<Incoming>,
-    caller: Caller,
-    refused: Option<Response<Parts>>,
-    shared: &Arc<Shared>,
-    link: &Arc<Link>,
-) -> Response<ResponseBody> {
     let (client, is_own_page) = (caller.client, caller.is_quiet);
     let origin = request.headers().get(header::ORIGIN).cloned();
     let preflight = *request.method() == Method::OPTIONS;
@@ -143,7 +137,7 @@ async fn respond_here(
     if cors::allow_origin(headers, origin, &shared.origins, is_own_page) && preflight {
         cors::allow_preflight(headers, wanted);
     }
-    response
+    Ok(response)
 }
 
 async fn serve_backup(
