@@ -94,10 +94,7 @@ test('without the flag, the page keeps its old value, and the terminal names the
   page.setDefaultTimeout(3000);
   await assert.rejects(use(10), /Timeout/);
   assert.equal(await page.locator('#value').innerText(), '3');
-  await assert.rejects(
-    page.evaluate(() => globalThis.store(11)),
-    /header not found/,
-  );
+  assert.match(await page.evaluate(() => globalThis.store(11).catch(String)), /header not found/);
   await node.until(/--keep-wallets/g);
   assert.equal(node.output.match(/--keep-wallets/g).length, 1);
 });
