@@ -72,7 +72,7 @@ if (target) {
   await rpc(url, 'eth_estimateGas', { from, to: await create('Lender'), data }).catch(() => {});
   const [{ id }] = await rpc(url, 'cluster_failedCalls');
   for (const theme of ['light', 'dark']) {
-    await show(`failure/${id}`, theme, 1200, 870, url);
+    await show(`failure/${id}`, theme, 1200, 940, url);
     const picture = await webp();
     if (picture.length > BYTES_MAX) throw new Error(`failure-${theme}.webp has ${picture.length} bytes; ${BYTES_MAX} are the most`);
     writeFileSync(join(root, `.github/failure-${theme}.webp`), picture);
