@@ -8,6 +8,8 @@
 //! them. So a jump's target counts only if it belongs to the statement that pushed its address, or
 //! begins a called function. The spans of other targets are skipped.
 
+mod rounds;
+
 use crate::{
     code_map::Span,
     profile::{
@@ -18,6 +20,7 @@ use crate::{
     syntax::{CONSTRUCTOR, FALLBACK, RECEIVE},
 };
 use alloy::primitives::map::HashMap;
+use rounds::Rounds;
 use std::{ops::RangeInclusive, ptr};
 
 /// The active functions at the end of a path, the outermost first.
@@ -61,7 +64,8 @@ impl<'a> Program<'a> {
         // For each function that a jump has entered: the walk's depth, and its index in the stack.
         let mut entered: Vec<(usize, usize, Span<'a>)> = Vec::new();
 
-        for (jumps, pcs) in path.enumerate() {
+        let mut path = Rounds::new(path.collect());
+        while let Some((jumps, pcs)) = path.next_stretch(walk.height()) {
             let instructions = self.map.instructions(&pcs);
             let target = instructions.first().and_then(|first| first.span.as_ref());
             let mut is_merged = self.is_merged(pushes.get(pcs.start()), target);

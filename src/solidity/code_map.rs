@@ -254,10 +254,12 @@ impl<'a> CodeMap<'a> {
         let first = self
             .instructions
             .partition_point(|instruction| instruction.pc < *pcs.start());
-        let end = self
-            .instructions
-            .partition_point(|instruction| instruction.pc <= *pcs.end());
-        self.instructions.get(first..end).unwrap_or_default()
+        let rest = &self.instructions[first..];
+
+        // Most ranges are short, and none has more instructions than bytes.
+        let bytes = pcs.end().saturating_sub(*pcs.start()).saturating_add(1);
+        let rest = &rest[..rest.len().min(bytes as usize)];
+        &rest[..rest.partition_point(|instruction| instruction.pc <= *pcs.end())]
     }
 
     /// Returns the span of an instruction.

@@ -83,8 +83,8 @@ pub(crate) struct Walk<'p, 'a> {
     stack: Vec<Origin<'a>>,
     /// The number of instructions so far.
     steps: u64,
-    /// The program counter of the last instruction, and the origin of its target, if it was a `JUMP`.
-    jump: Option<(u32, Origin<'a>)>,
+    /// The last instruction and the origin of its target, if it was a `JUMP`.
+    jump: Option<(&'p Instruction<'a>, Origin<'a>)>,
     /// The number of jumps so far, and the function of the last one's target.
     stretch: (usize, Option<&'a Function>),
 }
@@ -110,6 +110,11 @@ impl<'p, 'a> Walk<'p, 'a> {
         self.callers.len()
     }
 
+    /// Returns the number of words on the EVM's stack.
+    pub(crate) fn height(&self) -> usize {
+        self.stack.len()
+    }
+
     /// Returns the place of the frame's next instruction.
     pub(crate) fn advance(&mut self, step: &Step, tree: &mut dyn Functions<'a>) -> Place {
         if let Some(instruction) = self.program.map.instruction(step.position.pc) {
@@ -132,9 +137,9 @@ impl<'p, 'a> Walk<'p, 'a> {
             self.stretch = (jumps, span.map(|span| span.function));
         }
         match self.jump.take() {
-            Some((from, target)) if program.is_call(from) => {
+            Some((jump, target)) if jump.is_call => {
                 let call = Call {
-                    from,
+                    from: jump.pc,
                     to: pc,
                     caller: self.top.name,
                     supplier: target.name,
@@ -150,7 +155,9 @@ impl<'p, 'a> Walk<'p, 'a> {
                     self.top = caller;
                 }
             }
-            None if step.opcode == JUMPDEST && self.falls_into_function(pc) => self.enter_unnamed(),
+            None if step.opcode == JUMPDEST && self.falls_into_function(span) => {
+                self.enter_unnamed()
+            }
             None => {}
         }
         if let Some(span) = span.filter(|_| !program.map.is_from_ir) {
@@ -188,8 +195,8 @@ impl<'p, 'a> Walk<'p, 'a> {
 
     /// Returns whether another function begins right behind the running one's call of it, where the
     /// optimizer has removed the jump.
-    fn falls_into_function(&self, pc: u32) -> bool {
-        let Some(callee) = self.program.map.span(pc).filter(|span| span.is_whole()) else {
+    fn falls_into_function(&self, span: Option<&Span<'a>>) -> bool {
+        let Some(callee) = span.filter(|span| span.is_whole()) else {
             return false;
         };
         let calls_it = |own: &Span<'a>| {
@@ -252,14 +259,14 @@ impl<'p, 'a> Walk<'p, 'a> {
     }
 
     /// Applies an instruction to the origins of the stack's words.
-    fn execute(&mut self, step: &Instruction<'_>) {
+    fn execute(&mut self, step: &'p Instruction<'a>) {
         let new = Origin {
             step: self.steps,
             name: self.top.name,
         };
         let (height, stack) = (self.stack.len(), &mut self.stack);
         match step.opcode {
-            JUMP => self.jump = stack.pop().map(|target| (step.pc, target)),
+            JUMP => self.jump = stack.pop().map(|target| (step, target)),
             DUP1..=DUP16 => {
                 let index = height.checked_sub(usize::from(step.opcode - DUP1) + 1);
                 stack.push(index.map_or(new, |index| stack[index]));
