@@ -176,10 +176,13 @@ impl Forwarded {
             headers.insert(IDEMPOTENCY_KEY, hex::encode(key).parse().ok()?);
         }
 
+        let is_local = connection.remote.is_none();
+        let sender = client::of(&headers, is_local, false);
+
         // Without its slash, the path would become a part of the member's host name.
         path.starts_with('/').then(|| Self {
             gateway: Arc::clone(gateway),
-            group: client::place(&headers, connection.remote.is_none(), false),
+            group: client::place(&headers, sender, is_local),
             method: request.method().clone(),
             path: path.to_owned(),
             headers,

@@ -49,7 +49,7 @@ pub(crate) fn caller(
     });
     let client = of(headers, link.is_local, is_own_page);
     let is_forwarded = client != Client::Local && is_forwarded(headers);
-    let group = place(headers, link.is_local, is_own_page).with_token(grant.is_some());
+    let group = place(headers, client, link.is_local).with_token(grant.is_some());
     let quota = context.node.workers.quota(group);
     let threads = match group {
         Group::ForeignPages => &quota.threads,
@@ -72,10 +72,10 @@ pub(crate) fn caller(
 }
 
 /// Returns the group of a request's sender, regardless of its token.
-pub(crate) fn place(headers: &HeaderMap, is_local: bool, is_own_page: bool) -> Group {
-    match of(headers, is_local, is_own_page) {
+pub(crate) fn place(headers: &HeaderMap, client: Client, is_local: bool) -> Group {
+    match client {
         Client::Local => Group::Local,
-        client if is_foreign(headers, client) => Group::ForeignPages,
+        _ if is_foreign(headers, client) => Group::ForeignPages,
         _ if is_local && !is_forwarded(headers) => Group::Local,
         _ => Group::Remote,
     }
@@ -125,7 +125,7 @@ fn is_local_where(in_container: bool, caller: SocketAddr, own: Option<SocketAddr
 }
 
 /// Returns the sender of a request with these headers. `is_own_page` is the result of [`is_own_page`].
-fn of(headers: &HeaderMap, is_local: bool, is_own_page: bool) -> Client {
+pub(crate) fn of(headers: &HeaderMap, is_local: bool, is_own_page: bool) -> Client {
     if is_from_page(headers, is_own_page) {
         Client::Page
     } else if is_local && !is_forwarded(headers) {
