@@ -62,6 +62,7 @@ struct View {
     members: Vec<Observed>,
     cluster: Option<B256>,
     chosen: usize,
+    is_choice_reported: bool,
     leader: Option<String>,
     last_ready: Instant,
     is_outage: bool,
@@ -94,6 +95,7 @@ impl Members {
             members: vec![Observed::default(); all.len()],
             cluster: None,
             chosen: 0,
+            is_choice_reported: false,
             leader: None,
             last_ready: Instant::now(),
             is_outage: false,
@@ -236,7 +238,8 @@ impl View {
     fn choose(&mut self, print: &impl Fn(&str)) {
         if let Some(ready) = self.first_ready() {
             self.last_ready = Instant::now();
-            if self.members[self.chosen].health != Health::Ready {
+            if self.members[self.chosen].health != Health::Ready || !self.is_choice_reported {
+                self.is_choice_reported = true;
                 self.chosen = ready;
                 let name = self.members[ready].name.as_deref().unwrap_or_default();
                 print(&format!("Requests now go to {name}"));
