@@ -227,7 +227,7 @@ async fn add_others(rows: &mut Vec<Row>, url: &str) {
                 url: shown.clone(),
                 refuses: false,
                 response: member.status.ok_or_else(|| {
-                    format!("it does not respond to {asked}, or runs an earlier version")
+                    format!("{asked} gets no status from it, so it is down, cut off, or runs an earlier version")
                 }),
             }),
     );
