@@ -20,7 +20,7 @@ use crate::{
 use alloy::primitives::Bytes;
 use praline_chain::evm::trace::failed_run::{End, Frame, Position};
 
-/// The limit on the failures that are followed behind the first one. `docs/limits.md` states it.
+/// The limit on the failures that are followed behind the first. `docs/contracts.md` states it.
 const CAUSES_MAX: usize = 8;
 
 const SLT: u8 = 0x12;

@@ -17,8 +17,8 @@ use praline_chain_hot::account_info::AccountInfo;
 use serde::{Deserialize, Serialize};
 use std::{fmt, sync::Arc};
 
-#[doc(hidden)]
 pub(crate) use speculation::Guesses;
+#[doc(hidden)]
 pub use speculation::Speculation;
 
 /// The largest list of facts in bytes, which must fit into a log entry.

@@ -72,14 +72,13 @@ pub(super) fn start(shared: &Arc<Shared>, connections: &Arc<Semaphore>) {
             }
         };
         tokio::select! {
-                    // A poll that is still running would otherwise miss its notice, and remove its
-                    // filter.
-        () = server.shared.drained() => {}
-                    () = server.keep_filters() => {}
-                    () = reporting => {}
-                    () = comparing, if context.named.is_none() => {}
-                    () = context.closed() => {}
-                }
+            // A poll that is still running would otherwise miss its notice, and remove its filter.
+            () = server.shared.drained() => {}
+            () = server.keep_filters() => {}
+            () = reporting => {}
+            () = comparing, if context.named.is_none() => {}
+            () = context.closed() => {}
+        }
     });
 }
 

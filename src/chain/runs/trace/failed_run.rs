@@ -35,7 +35,7 @@ use std::ops::{Range, RangeInclusive};
 
 pub use super::jumps::Position;
 
-/// The limits on the caught failures of a run, and on their size. `docs/limits.md` states both.
+/// The limits on the caught failures of a run, and on their size. `docs/contracts.md` states both.
 const CAUGHT_MAX: usize = 16;
 const CAUGHT_BYTES_MAX: usize = 16 << 20;
 
