@@ -47,6 +47,28 @@ test('a SIGKILL of the command ends the node', async () => {
   await silence(port);
 });
 
+test('a SIGKILL also ends the other commands that serve a port', async () => {
+  const node = await startNode();
+  const url = `http://127.0.0.1:${node.port}`;
+  const backup = join(project, 'served.backup');
+  assert.equal((await start(shim, ['snapshot', 'save', backup, '--url', url]).ended).code, 0);
+
+  for (const words of [
+    ['gateway', url, '--port'],
+    ['browser', '--relay-port', `${await freePort()}`, '--port'],
+    ['replay', backup, '--serve'],
+  ]) {
+    const port = await freePort();
+    const program = start(shim, [...words, `${port}`]);
+    await program.until(/^Listening on|^Open each address/);
+    assert.ok(await isListening(port));
+    program.child.kill('SIGKILL');
+    await silence(port);
+  }
+  node.child.kill('SIGTERM');
+  await node.ended;
+});
+
 test('the build of the packages names the whole command', async () => {
   const script = fileURLToPath(new URL('../../scripts/npm/build.mjs', import.meta.url));
   const { code, errors } = await start(process.execPath, [script]).ended;

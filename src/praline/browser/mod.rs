@@ -184,6 +184,15 @@ fn cluster_configs(run: &RunBrowser, relay: SocketAddr) -> Result<ClusterConfigs
 
 /// Serves page and relay, and runs the native members of the config, until a signal arrives.
 pub async fn run_browser(run: RunBrowser, printer: &Printer) -> Result<(), BrowserError> {
+    serve_tabs(run, false, printer).await
+}
+
+/// Does the same, and can also stop when standard input closes.
+pub(crate) async fn serve_tabs(
+    run: RunBrowser,
+    exit_with_stdin: bool,
+    printer: &Printer,
+) -> Result<(), BrowserError> {
     let address = relay_address(&run.config)?;
     let relay_listener = bind(run.host, address.port(), "relay", "--relay-port").await?;
     let page_listener = bind(run.host, run.port, "page", "--port").await?;
@@ -237,13 +246,13 @@ pub async fn run_browser(run: RunBrowser, printer: &Printer) -> Result<(), Brows
             config: config.clone(),
             data_root: data_root.clone(),
             node: Some(member.member.name.clone()),
-            exit_with_stdin: false,
+            exit_with_stdin,
         };
         Box::pin(node::run_member(run, printer))
     });
     let native: Vec<_> = native.collect();
     if native.is_empty() {
-        Signals::catch(false)?.next().await;
+        Signals::catch(exit_with_stdin)?.next().await;
         return Ok(());
     }
     let (ended, _, _) = select_all(native).await;

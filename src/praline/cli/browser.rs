@@ -2,7 +2,7 @@
 
 use super::{CliError, flags::BrowserFlags, start};
 use crate::{
-    browser::{RunBrowser, run_browser},
+    browser::{RunBrowser, serve_tabs},
     config::{ClusterConfig, Settings},
     telemetry::Printer,
 };
@@ -40,5 +40,5 @@ pub(super) fn run(flags: &BrowserFlags, printer: &Printer) -> Result<(), CliErro
         port: flags.port,
         keys_are_public: flags.config.is_none(),
     };
-    start::block_on(run_browser(run, printer))
+    start::block_on(serve_tabs(run, flags.embedding.exit_with_stdin, printer))
 }

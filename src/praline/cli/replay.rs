@@ -45,7 +45,12 @@ pub(super) fn run(flags: &ReplayFlags, printer: &Printer) -> Result<(), CliError
     print(&replayed, printer)?;
     match flags.serve {
         None => Ok(()),
-        Some(port) => start::block_on(serve(replayed, port, printer)),
+        Some(port) => start::block_on(serve(
+            replayed,
+            port,
+            flags.embedding.exit_with_stdin,
+            printer,
+        )),
     }
 }
 
@@ -118,8 +123,13 @@ fn from(replayed: &Replayed) -> String {
 }
 
 /// Serves reads until a signal arrives.
-async fn serve(replayed: Replayed, port: u16, printer: &Printer) -> Result<(), NodeError> {
-    let mut signals = Signals::catch(false)?;
+async fn serve(
+    replayed: Replayed,
+    port: u16,
+    exit_with_stdin: bool,
+    printer: &Printer,
+) -> Result<(), NodeError> {
+    let mut signals = Signals::catch(exit_with_stdin)?;
     let address = SocketAddr::from(([127, 0, 0, 1], port));
     let (events, _) = broadcast::channel(1);
     let config = RpcConfig::new(Listen::Address(address));

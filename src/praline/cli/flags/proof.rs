@@ -76,4 +76,6 @@ pub(in crate::cli) struct ReplayFlags {
     /// The config of the cluster, for data directories that do not store their chain spec
     #[arg(short, long, value_name = "FILE", env = "PRALINE_CONFIG")]
     pub(in crate::cli) config: Option<PathBuf>,
+    #[command(flatten)]
+    pub(in crate::cli) embedding: super::EmbeddingFlags,
 }

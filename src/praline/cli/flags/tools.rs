@@ -57,6 +57,8 @@ pub(in crate::cli) struct BrowserFlags {
     /// The port of the relay [default: from the config file, or 3000]
     #[arg(long, value_name = "PORT", help_heading = "Server")]
     pub(in crate::cli) relay_port: Option<u16>,
+    #[command(flatten)]
+    pub(in crate::cli) embedding: super::EmbeddingFlags,
 }
 
 #[derive(Debug, Args)]
@@ -105,6 +107,8 @@ pub(in crate::cli) struct GatewayFlags {
     /// IP address on which the gateway listens
     #[arg(long, value_name = "IP_ADDR", default_value = "127.0.0.1", value_parser = praline_rpc::parse_host, env = "PRALINE_GATEWAY_HOST", help_heading = "Server")]
     pub(in crate::cli) host: IpAddr,
+    #[command(flatten)]
+    pub(in crate::cli) embedding: super::EmbeddingFlags,
 }
 
 #[derive(Debug, Args)]
