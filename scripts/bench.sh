@@ -8,7 +8,7 @@
 #   scripts/bench.sh --branches [ROUNDS]                  a vitest suite with a clean chain for each test
 #   scripts/bench.sh --coverage [ROUNDS]                  a real Hardhat suite with coverage, beside solidity-coverage
 #   scripts/bench.sh --costs [SCENE…]                     the default command, idle nodes, many artifacts and chains; fails above its floors
-#   scripts/bench.sh --everyday [--quick] [--rounds N] [WORKLOAD…]
+#   scripts/bench.sh --everyday [--quick] [--rounds N] [--baseline PROGRAM] [WORKLOAD…]
 #                                                         the CPU of cheats, traces, loads, snapshots and reads, beside anvil
 #   scripts/bench.sh --instructions [--quick] [WORKLOAD…] their instructions, polls and allocations by valgrind, beside the last release
 #                                                         or the program in PRALINE_BASELINE; fails at 10 % more

@@ -1,11 +1,13 @@
 // Measures the CPU time of everyday operations on anvil, on one node and with the default command, and prints a Markdown table.
 //
-//   PRALINE=PROGRAM node benches/everyday/main.mjs [--quick] [--rounds N] [WORKLOAD…]
+//   PRALINE=PROGRAM node benches/everyday/main.mjs [--quick] [--rounds N] [--baseline PROGRAM]
+//                                                  [WORKLOAD…]
 //
 // Each figure is the median of three rounds on new chains, with each server's default output. It
 // includes the writes that follow the work, and excludes what the server uses when idle. `--quick`
 // takes one round at a tenth of each size. A full run fails if tracing a block that is ten times as
-// large costs Praline more than 15 times as much. Linux only.
+// large costs Praline more than 15 times as much. `--baseline` measures another build by turns,
+// and adds the ratios to it. Linux only.
 
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -16,20 +18,20 @@ import { rest, usage } from './usage.mjs';
 import { choose, titleOf } from './workloads.mjs';
 
 const TENFOLD_COST_MAX = 15;
-const DEFAULT_COMMAND = [resolve(praline), '--write-timeout', '60000'];
-const TARGETS = {
-  anvil: [foundry('anvil'), '--no-request-size-limit'],
-  'one node': [...DEFAULT_COMMAND, '--nodes', '1'],
-  default: DEFAULT_COMMAND,
-};
+const ANVIL = [foundry('anvil'), '--no-request-size-limit'];
 
-const { values, positionals } = parseArgs({ options: { quick: { type: 'boolean' }, rounds: { type: 'string' } }, allowPositionals: true });
+/** Returns a program's commands for one node and for its default cluster. */
+const commandsOf = (/** @type {string} */ program) =>
+  [['--nodes', '1'], []].map((flags) => [resolve(program), '--write-timeout', '60000', ...flags]);
+
+const { values, positionals } = parseArgs({ options: { quick: { type: 'boolean' }, rounds: { type: 'string' }, baseline: { type: 'string' } }, allowPositionals: true });
 const rounds = Number(values.rounds ?? (values.quick ? 1 : 3));
 if (!Number.isInteger(rounds) || rounds < 1) {
   console.error('--rounds takes a whole number from 1');
   process.exit(2);
 }
 const chosen = choose(positionals);
+const commands = [ANVIL, ...commandsOf(praline), ...(values.baseline ? commandsOf(values.baseline) : [])];
 
 /** @type {(command: string[], workload: import('./workloads.mjs').Workload, size: number) => Promise<number>} */
 const cost = (command, workload, size) =>
@@ -49,21 +51,25 @@ function figure(/** @type {number} */ value) {
   return value >= 10 ? Math.round(value).toLocaleString('en') : value.toPrecision(2);
 }
 
-console.log('| CPU, ms | anvil | one node | default | one node ÷ anvil | default ÷ anvil |\n| --- | --: | --: | --: | --: | --: |');
+const columns = ['anvil', 'one node', 'default', 'one node ÷ anvil', 'default ÷ anvil'];
+if (values.baseline) columns.push('one node ÷ baseline', 'default ÷ baseline');
+console.log(`| CPU, ms | ${columns.join(' | ')} |\n| --- |${' --: |'.repeat(columns.length)}`);
 for (const workload of chosen) {
   const rows = [];
   for (const size of workload.sizes.map((full) => (values.quick ? full / 10 : full))) {
-    const targets = Object.values(TARGETS).map((command) => ({ command, samples: /** @type {number[]} */ ([]) }));
+    const targets = commands.map((command) => ({ command, samples: /** @type {number[]} */ ([]) }));
     for (let round = 0; round < rounds; round += 1) {
       for (const { command, samples } of targets) {
-        const isLeftOut = command === TARGETS.anvil && size > (workload.anvilMax ?? Infinity);
+        const isLeftOut = command === ANVIL && size > (workload.anvilMax ?? Infinity);
         const measure = () => cost(command, workload, size);
         // anvil 1.7.1 sometimes loses the transaction that follows a revert. A failure of Praline ends the run.
-        samples.push(isLeftOut ? NaN : await (command === TARGETS.anvil ? measure().catch(measure).catch(measure) : measure()));
+        samples.push(isLeftOut ? NaN : await (command === ANVIL ? measure().catch(measure).catch(measure) : measure()));
       }
     }
-    const [anvil, ...own] = targets.map(({ samples }) => median(samples));
-    console.log(`| ${titleOf(workload, size)} | ${[anvil, ...own, ...own.map((ms) => ms / anvil)].map(figure).join(' | ')} |`);
+    const [anvil, single, cluster, ...baseline] = targets.map(({ samples }) => median(samples));
+    const own = [single, cluster];
+    const compared = [...own.map((ms) => ms / anvil), ...baseline.map((ms, index) => own[index] / ms)];
+    console.log(`| ${titleOf(workload, size)} | ${[anvil, ...own, ...compared].map(figure).join(' | ')} |`);
     rows.push(own);
   }
   const [usual, tenfold] = rows;
