@@ -47,11 +47,15 @@ test('a SIGKILL of the command ends the node', async () => {
   await silence(port);
 });
 
-test('a SIGKILL also ends the other commands that serve a port', async () => {
+test('a SIGKILL also ends the other commands that serve a port', async (t) => {
   const node = await startNode();
+  t.after(() => {
+    node.child.kill('SIGTERM');
+    return node.ended;
+  });
   const url = `http://127.0.0.1:${node.port}`;
   const backup = join(project, 'served.backup');
-  assert.equal((await start(shim, ['snapshot', 'save', backup, '--url', url]).ended).code, 0);
+  assert.equal((await start(shim, ['backup', backup, '--url', url]).ended).code, 0);
 
   for (const words of [
     ['gateway', url, '--port'],
@@ -60,13 +64,12 @@ test('a SIGKILL also ends the other commands that serve a port', async () => {
   ]) {
     const port = await freePort();
     const program = start(shim, [...words, `${port}`]);
+    t.after(() => program.child.kill('SIGKILL'));
     await program.until(/^Listening on|^Open each address/);
     assert.ok(await isListening(port));
     program.child.kill('SIGKILL');
     await silence(port);
   }
-  node.child.kill('SIGTERM');
-  await node.ended;
 });
 
 test('the build of the packages names the whole command', async () => {

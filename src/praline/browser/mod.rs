@@ -252,7 +252,7 @@ pub(crate) async fn serve_tabs(
     });
     let native: Vec<_> = native.collect();
     if native.is_empty() {
-        Signals::catch(exit_with_stdin)?.next().await;
+        Signals::catch(exit_with_stdin)?.stop_requested().await;
         return Ok(());
     }
     let (ended, _, _) = select_all(native).await;

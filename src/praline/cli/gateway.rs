@@ -11,7 +11,7 @@ use tokio::net::TcpListener;
 pub(super) fn run(flags: &GatewayFlags, printer: &Printer) -> Result<(), CliError> {
     // Passing a message between threads would take longer than forwarding it.
     start::block_on_threads(Some(1), async {
-        let mut signals = Signals::catch(flags.embedding.exit_with_stdin)?;
+        let signals = Signals::catch(flags.embedding.exit_with_stdin)?;
         let mut urls = flags.urls.clone();
         if urls.is_empty() {
             urls = status::member_urls(&flags.config).await?;
@@ -39,7 +39,7 @@ pub(super) fn run(flags: &GatewayFlags, printer: &Printer) -> Result<(), CliErro
         }
         printer.text(format!("Listening on {address}"));
         printer.json(&json!({ "event": "listening", "address": address.to_string() }));
-        signals.next().await;
+        signals.stop_requested().await;
         Ok::<_, CliError>(())
     })
 }

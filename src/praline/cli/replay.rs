@@ -129,7 +129,7 @@ async fn serve(
     exit_with_stdin: bool,
     printer: &Printer,
 ) -> Result<(), NodeError> {
-    let mut signals = Signals::catch(exit_with_stdin)?;
+    let signals = Signals::catch(exit_with_stdin)?;
     let address = SocketAddr::from(([127, 0, 0, 1], port));
     let (events, _) = broadcast::channel(1);
     let config = RpcConfig::new(Listen::Address(address));
@@ -141,7 +141,7 @@ async fn serve(
     })?;
     let line = format!("Listening on {}", server.local_addr());
     printer.print(Target::Stdout, line);
-    signals.next().await;
+    signals.stop_requested().await;
     server.stop().await;
     Ok(())
 }

@@ -84,6 +84,12 @@ impl Signals {
         self.has_started = true;
     }
 
+    /// Resolves when a server that has completed its start should stop.
+    pub(crate) async fn stop_requested(mut self) {
+        self.end_start();
+        self.next().await;
+    }
+
     /// Resolves at the next signal that does not repeat the last one.
     pub async fn next(&mut self) {
         loop {
