@@ -57,6 +57,8 @@ class FlowablesTest extends OnEachLayout {
     socket.connect();
     var web3j = Web3j.build(socket);
     try {
+      // A follower that is behind would announce an earlier block. A read makes it catch up.
+      web3j.ethBlockNumber().send();
       var head = next(web3j.newHeadsNotifications());
       var log = next(web3j.logsNotifications(List.of(chain.tokenAddress), List.of()));
       // web3j does not tell when a subscription has begun, so pay until both have noticed.

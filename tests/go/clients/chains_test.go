@@ -94,6 +94,9 @@ func (c chain) receipt(t *testing.T, tx *types.Transaction) (receipt *types.Rece
 		// geth serves a receipt before it has announced the block, so wait until its miner is idle.
 		check.NoError(t, c.writer.Client().Call(nil, "dev_mine", 0))
 	}
+	// A follower that is behind would announce this block to a later subscription. A read makes it
+	// catch up.
+	check.Must(c.socket.BlockNumber(t.Context()))(t)
 	check.Equal(t, receipt.Status, types.ReceiptStatusSuccessful)
 	return receipt
 }

@@ -27,7 +27,7 @@ func TestAnIndexerReadsReplacedBlocks(t *testing.T) {
 		genesis := geth.Genesis(geth.DefaultHardfork)
 		source := praline.Start(t, 1, praline.GenesisFlag(t, genesis)).Nodes[0]
 		node := geth.StartFor(t, geth.Options{Genesis: genesis})
-		c := chain{writer: source.Client, reader: source.Client}
+		c := chain{writer: source.Client, reader: source.Client, socket: source.Client}
 		c.deployToken(t)
 		replaced := types.Receipts{c.payBob(t, 1), c.payBob(t, 2), c.payBob(t, 3)}
 		check.NoError(t, node.Import(source.Blocks(t)))
