@@ -156,7 +156,7 @@ impl<'p, 'a> Walk<'p, 'a> {
                 }
             }
             None if step.opcode == JUMPDEST && self.falls_into_function(span) => {
-                self.enter_unnamed()
+                self.enter_unnamed();
             }
             None => {}
         }
