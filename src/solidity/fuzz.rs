@@ -24,9 +24,9 @@ pub fn source(data: &[u8]) {
     inspect(bundle);
 }
 
-/// Reads an artifact with its ABI, source maps and storage layout.
+/// Reads an artifact with its ABI, source maps and storage layout, or another file of a build.
 pub fn artifact(data: &[u8]) {
-    if let Some(bundle) = artifacts::bundle_of(data) {
+    if let Some(bundle) = artifacts::read_as_any_file(data) {
         inspect(bundle);
     }
 }

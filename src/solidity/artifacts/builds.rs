@@ -207,7 +207,7 @@ impl Build {
         Some(metadata.to_string())
     }
 
-    fn parse(path: &Path, text: &[u8]) -> Result<Self, serde_json::Error> {
+    pub(super) fn parse(path: &Path, text: &[u8]) -> Result<Self, serde_json::Error> {
         let file: File<'_> = serde_json::from_slice(without_bom(text))?;
         let position = |part: &RawValue| {
             let start = part.get().as_ptr().addr() - text.as_ptr().addr();

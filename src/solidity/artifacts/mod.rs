@@ -300,8 +300,16 @@ fn value(json: &RawValue) -> Value {
     serde_json::from_str(json.get()).unwrap_or_default()
 }
 
+/// Gives a text to the readers of all files of a build, and returns it if it is an artifact.
 #[cfg(feature = "fuzzing")]
-pub(crate) fn bundle_of(text: &[u8]) -> Option<Bundle> {
+pub(crate) fn read_as_any_file(text: &[u8]) -> Option<Bundle> {
+    named_dir::named_path(&String::from_utf8_lossy(text), "artifacts");
+    drop(foundry::Cache::parse(text));
+    if let Ok(build) = Build::parse(Path::new(""), text) {
+        build.imported_by("C.sol");
+        build.metadata("C.sol", "C");
+    }
+
     let path = "C.sol/C.json";
     Some(parse(path, text).ok()?.bundle(path))
 }

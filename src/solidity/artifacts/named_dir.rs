@@ -12,7 +12,7 @@ pub(super) fn named_dir(config: &Path, key: &str) -> Option<PathBuf> {
 }
 
 /// Understands strings, `__dirname`, `path.join`, `path.resolve`, and constants that hold those.
-fn named_path(source: &str, key: &str) -> Option<PathBuf> {
+pub(super) fn named_path(source: &str, key: &str) -> Option<PathBuf> {
     let tokens = tokens(source);
     let value_of = |name: &str, sign: &str| {
         let is_named = |pair: &[&str]| pair[0].trim_matches(QUOTES) == name && pair[1] == sign;

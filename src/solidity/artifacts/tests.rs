@@ -293,3 +293,26 @@ fn coverage_leaves_out_a_deleted_source_whose_artifact_remains() {
     fs::remove_file(project.0.path().join("src/B.sol")).unwrap();
     assert_eq!(paths(), ["src/A.sol"]);
 }
+
+#[test]
+fn a_file_that_was_read_half_written_counts_once_it_is_whole() {
+    let project = foundry();
+    let directories = Directories::new(project.0.path().join("out"), DEFAULT_LIMIT);
+    let read = || format!("{:?}", directories.sources("A.sol/A.json"));
+    let expected = read();
+    assert!(expected.contains("error No"), "{expected}");
+
+    for name in ["out/A.sol/A.json", "out/build-info/x.json", "src/A.sol"] {
+        let path = project.0.path().join(name);
+        let whole = fs::read(&path).unwrap();
+        for length in 0..=whole.len() {
+            fs::write(&path, &whole[..length]).unwrap();
+            let file = fs::File::options().write(true).open(&path).unwrap();
+            file.set_modified(UNIX_EPOCH + std::time::Duration::from_secs(length as u64))
+                .unwrap();
+            directories.listed_index();
+            read();
+        }
+        assert_eq!(read(), expected, "{name}");
+    }
+}
