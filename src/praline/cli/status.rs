@@ -105,7 +105,7 @@ pub(super) fn run(flags: &StatusFlags, printer: &Printer) -> Result<(), CliError
     };
     start::block_on(async move {
         let mut wait = StartWait::new(Instant::now());
-        let (mut rows, verdict) = loop {
+        let (rows, verdict) = loop {
             let requests = targets
                 .iter()
                 .map(|(name, url)| request_status(name.clone(), url.clone()));
@@ -114,15 +114,17 @@ pub(super) fn run(flags: &StatusFlags, printer: &Printer) -> Result<(), CliError
                 follow(&mut rows).await;
             }
             let verdict = check_agreement(&rows);
-            let has_started = verdict.is_ok() && !rows.iter().any(Row::is_joining);
+            let mut has_started = verdict.is_ok() && !rows.iter().any(Row::is_joining);
+            if let [(_, url)] = &targets[..] {
+                add_others(&mut rows, url).await;
+                has_started &= !lacks_connected_member(&rows);
+            }
+
             if has_started || wait.is_over(Progress::of(&rows), Instant::now()) {
                 break (rows, verdict);
             }
             tokio::time::sleep(START_PAUSE).await;
         };
-        if let [(_, url)] = &targets[..] {
-            add_others(&mut rows, url).await;
-        }
         let text = match printer.format() {
             Format::Json => as_json(&rows).to_string(),
             Format::Text | Format::Quiet => table(&rows),
@@ -130,6 +132,19 @@ pub(super) fn run(flags: &StatusFlags, printer: &Printer) -> Result<(), CliError
         printer.print(Target::Stdout, text);
         verdict
     })
+}
+
+/// Returns whether a member is connected to another one but has given no status. A starting member
+/// takes part in the election before it serves requests.
+fn lacks_connected_member(rows: &[Row]) -> bool {
+    let has_no_status = |name: &str| {
+        rows.iter()
+            .any(|row| row.name == name && row.response.is_err())
+    };
+    rows.iter()
+        .filter_map(|row| row.response.as_ref().ok())
+        .flat_map(|status| &status.members)
+        .any(|member| member.reachable && has_no_status(&member.name))
 }
 
 /// The progress of a starting cluster: the nodes that respond, with their roles and terms.

@@ -53,3 +53,22 @@ fn a_leader_that_only_its_followers_remember_does_not_count() {
         Err(StatusError::NoLeader)
     );
 }
+
+#[test]
+fn a_member_without_a_status_is_awaited_only_while_it_is_connected() {
+    for is_connected in [true, false] {
+        let member = json!({
+            "id": 1, "name": "node2", "publicKey": "", "peerAddress": "", "rpcAddress": "",
+            "reachable": is_connected,
+        });
+        let mut rows = [
+            row("node1", "leader", Some("node1")),
+            row("node2", "follower", Some("node1")),
+        ];
+        rows[0].response.as_mut().unwrap().members = vec![serde_json::from_value(member).unwrap()];
+        assert!(!lacks_connected_member(&rows));
+
+        rows[1].response = Err("no status".to_owned());
+        assert_eq!(lacks_connected_member(&rows), is_connected);
+    }
+}
