@@ -4,7 +4,7 @@
 //! decision to fail has depended on it. Having failed earlier is not enough.
 
 use super::{
-    Callers, Check, CheckedValue, Presentation, Site,
+    Callers, Check, CheckedValue, Origin, Presentation, Site,
     branches::Decision,
     condition::first_word,
     readable::ether,
@@ -215,7 +215,10 @@ pub(crate) fn shortage(
         .any(|(frame, _)| frame.invocation.gas == STIPEND && frame.invocation.caller.is_some());
     let values = match frame.invocation.short_balance {
         Some((payer, balance)) => vec![
-            wei(&format!("{}.balance", names.address(payer)), balance),
+            CheckedValue {
+                origin: Origin::Account,
+                ..wei(&format!("{}.balance", names.address(payer)), balance)
+            },
             wei("the ether to send", frame.value),
         ],
         None if lacks_gas && has_stipend => vec![gas(

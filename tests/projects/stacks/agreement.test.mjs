@@ -76,7 +76,11 @@ const BUILDS = {
 };
 
 async function shopOn(t, settings) {
-  const output = await compile({ file: import.meta.filename, solc: 'solc', created: ['Shop.sol'] }, SOURCES, settings);
+  const output = await compile(
+    { file: import.meta.filename, solc: 'solc', created: ['Shop.sol'] },
+    SOURCES,
+    settings,
+  );
   const publication = publicationOf(output, SOURCES);
   const node = await startNode(t, ['--nodes', '1', '--no-artifacts']);
   await node.call('cluster_publish', publication);
@@ -131,6 +135,23 @@ test('polled failures are explained once, and evict no other', async (t) => {
   );
   await program.until(/RPC request failed/g, 121);
   assert.equal(program.output.match(/Debug: /g).length, 3);
+});
+
+test('a repeated call is explained again if a balance has changed its cause', async (t) => {
+  const { call } = await startNode(t, ['--nodes', '1', '--no-artifacts']);
+  const [payer, recipient] = ['11', '22'].map((byte) => `0x${byte.repeat(20)}`);
+  // The payer sends 5 wei, and reverts if that fails. The recipient always reverts.
+  await call('anvil_setCode', payer, `0x5f5f5f5f600573${recipient.slice(2)}5af16023575f5ffd5b00`);
+  await call('anvil_setCode', recipient, '0x5f5ffd');
+
+  for (const balance of ['0x1', '0x1', '0x2', '0x5', '0x6']) {
+    await call('anvil_setBalance', payer, balance);
+    await assert.rejects(call('eth_call', { to: payer }), /reverted/);
+  }
+  assert.deepEqual(
+    (await call('cluster_failedCalls')).map(({ count }) => count),
+    [2, 1, 2],
+  );
 });
 
 test("projects are found below a repository's root, but not below a home directory", async (t) => {

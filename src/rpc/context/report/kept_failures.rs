@@ -20,7 +20,7 @@ use praline_chain::{
     state::{AccountInfo, Bytecode, StateError, StateRead},
     view::View,
 };
-use praline_solidity::{Cause, StackTrace};
+use praline_solidity::{Cause, StackTrace, check::Origin};
 use praline_types::memory::cache_bytes;
 use std::{
     cell::RefCell,
@@ -224,7 +224,8 @@ impl FailedCall {
         (is_same && !archive.is_reverted_since(head)).then_some(version)
     }
 
-    /// Returns a number that is equal for the repetitions of a request that fails on equal storage.
+    /// Returns a number that is equal for the repetitions of a request that fails in the same way,
+    /// on equal storage.
     pub(super) fn fingerprint(&self, hasher: &impl BuildHasher) -> u64 {
         let request = &self.call.request;
         let overrides = (self.call.state.is_some() || self.call.block.is_some())
@@ -241,14 +242,9 @@ impl FailedCall {
         let reads = &self.context.reads;
         let slots = reads.slots.iter().map(|slot| hasher.hash_one(slot));
         let codes = reads.codes.keys().map(|code| hasher.hash_one(code));
-        // The arguments of an error may contain the time.
-        let error = match &self.trace.cause {
-            Cause::CustomError { name, .. } => name.as_bytes(),
-            _ => &self.trace.data,
-        };
         slots
             .chain(codes)
-            .fold(asked ^ hasher.hash_one(error), u64::wrapping_add)
+            .fold(asked ^ hash_causes(&self.trace, hasher), u64::wrapping_add)
     }
 
     fn bytes(&self) -> usize {
@@ -265,6 +261,30 @@ impl FailedCall {
             + entries * ENTRY_BYTES
             + reads.codes.values().map(Bytecode::len).sum::<usize>()
     }
+}
+
+/// Hashes where and why a call and its inner calls have failed, and the balances that have decided
+/// that. The time is left out, because it changes between two polls.
+fn hash_causes(trace: &StackTrace, hasher: &impl BuildHasher) -> u64 {
+    // The arguments of an error may contain the time.
+    let error = match &trace.cause {
+        Cause::CustomError { name, .. } => name.as_bytes(),
+        _ => &trace.data,
+    };
+    let places: Vec<_> = trace
+        .frames
+        .iter()
+        .map(|frame| (frame.address, frame.location.as_ref().map(|at| at.line)))
+        .collect();
+    let balances: Vec<_> = (trace.check.iter().flat_map(|check| &check.values))
+        .filter(|value| matches!(value.origin, Origin::Account))
+        .map(|value| value.word)
+        .collect();
+    let inner: Vec<_> = (trace.caused_by.iter())
+        .map(|(_, inner)| hash_causes(inner, hasher))
+        .collect();
+
+    hasher.hash_one((trace.cause.kind(), error, places, balances, inner))
 }
 
 /// The failures of all chains of a node with their sizes, the oldest first.
