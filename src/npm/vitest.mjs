@@ -1,6 +1,6 @@
 // Gives each test of vitest a chain of its own, and explains a failed test by what that chain has seen.
 
-import { branchWarnings, storageFlags } from './lib/branch-flags.cjs';
+import { branchWarnings, portFlags, storageFlags } from './lib/branch-flags.cjs';
 import { callTrees, isTracing, startTracing } from './lib/call-trees.cjs';
 import { explanations } from './lib/explanations.cjs';
 import { NodeProcess } from './lib/node-process.cjs';
@@ -43,7 +43,7 @@ function spawnNode(flags, chains, networks) {
     if (!url) throw new Error(`praline: the network \`${name}\` has no URL`);
     return `--networks=${name}=${url}`;
   });
-  const args = ['--nodes', '1', '--port', '0', ...storageFlags(flags), ...chains.map((chain) => `--chains=${chain}`), ...urls, ...flags];
+  const args = ['--nodes', '1', ...portFlags(flags), ...storageFlags(flags), ...chains.map((chain) => `--chains=${chain}`), ...urls, ...flags];
   for (const warning of branchWarnings(flags)) console.warn(`praline: ${warning}`);
   return new NodeProcess(args, { path: privatePath(flags) });
 }

@@ -45,6 +45,14 @@ test('a provider with a port in its flags is open there', async (t) => {
   assert.deepEqual(await rpc(`http://127.0.0.1:${port}`, 'eth_accounts'), accounts);
 });
 
+test("the fixtures' node with a port in its flags is open there", async (t) => {
+  const port = await freePort();
+  const node = await startNode({ flags: ['--port', port] });
+  t.after(node.close);
+  assert.equal(node.url, `http://127.0.0.1:${port}`);
+  assert.equal(await rpc(node.url, 'eth_blockNumber'), '0x0');
+});
+
 test('secret flags work without appearing in the process list', async (t) => {
   const keys = ['01', '02'].map((byte) => `0x${byte.repeat(32)}`);
   const network = providerOf(t, { flags: ['--account', `${keys[0]},5`, `--wallet.accounts=${keys[1]},6`] });

@@ -14,6 +14,7 @@ const SAVING = [
   '--preserve-historical-states',
   '--keep-wallets',
 ];
+const PORT_FLAGS = ['--port', '-p', '--server.port'];
 /** The flags that prune the main chain, or that offer it to other programs. */
 const OF_MAIN_CHAIN = [
   '--keep-history',
@@ -22,8 +23,7 @@ const OF_MAIN_CHAIN = [
   '--transaction-block-keeper',
   '--ipc',
   '--ipcpath',
-  '--port',
-  '-p',
+  ...PORT_FLAGS,
 ];
 
 /**
@@ -34,7 +34,13 @@ const among = (flags, names) =>
   names.filter((name) => flags.some((word) => word.split('=')[0] === name));
 
 /**
- * Returns the flags with which a private node starts, unless the user's flags replace them.
+ * Returns the flag with which a private node takes a free port, unless the user's flags name one.
+ * @type {(flags: string[]) => string[]}
+ */
+const portFlags = (flags) => (among(flags, PORT_FLAGS).length > 0 ? [] : ['--port', '0']);
+
+/**
+ * Returns the flag with which a private node stores nothing, unless the user's flags replace it.
  * @type {(flags: string[]) => string[]}
  */
 const storageFlags = (flags) =>
@@ -51,15 +57,16 @@ const branchWarnings = (flags) =>
   );
 
 /**
- * Removes the flags that save a chain. The file of `--state` is still loaded.
+ * Removes the flags that save a chain or choose its port, because two nodes cannot share those. The
+ * file of `--state` is still loaded.
  * @type {(flags: string[], resolve: (path: string) => string) => string[]}
  */
-function withoutSaving(flags, resolve) {
+function withoutExclusive(flags, resolve) {
   const kept = [];
   for (let index = 0; index < flags.length; index++) {
     const [name, attached] = flags[index].split(/=(.*)/s);
     const isInterval = name === '-s' && Number.isFinite(Number(flags[index + 1]));
-    if (!SAVING.includes(name) && !isInterval) {
+    if (![...SAVING, ...PORT_FLAGS].includes(name) && !isInterval) {
       kept.push(flags[index]);
       continue;
     }
@@ -69,4 +76,13 @@ function withoutSaving(flags, resolve) {
   return kept;
 }
 
-module.exports = { OF_MAIN_CHAIN, SAVING, among, branchWarnings, storageFlags, withoutSaving };
+module.exports = {
+  OF_MAIN_CHAIN,
+  PORT_FLAGS,
+  SAVING,
+  among,
+  branchWarnings,
+  portFlags,
+  storageFlags,
+  withoutExclusive,
+};

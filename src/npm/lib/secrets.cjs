@@ -3,6 +3,7 @@
 'use strict';
 
 const { randomBytes } = require('node:crypto');
+const { PORT_FLAGS } = require('./branch-flags.cjs');
 const { flagValue } = require('./defaults.cjs');
 
 /**
@@ -29,7 +30,7 @@ const SECRET_FLAGS = [
 const MNEMONIC_FLAG = /^(-[md]|--(wallet\.)?(mnemonic[a-z-]*|seed|deterministic))$/;
 const PATH_FLAGS = ['--rpc-endpoint', '--server.rpcEndpoint'];
 /** The flags by which a user tells other programs where to find the node. */
-const ADDRESS_FLAGS = ['--port', '-p', '--server.port', ...PATH_FLAGS];
+const ADDRESS_FLAGS = [...PORT_FLAGS, ...PATH_FLAGS];
 
 /**
  * Moves secrets from arguments, which the process list shows to all users, to environment variables.

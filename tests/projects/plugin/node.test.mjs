@@ -78,6 +78,21 @@ for (const version of [2, 3]) {
       }
     });
 
+    test('--port gives the chain an address that tests leave alone', async (t) => {
+      const port = await freePorts(2);
+      const settings = { praline: { flags: ['--port', `${port + 1}`] } };
+      const { call } = await serve(t, settings, { port });
+      assert.match(
+        await project.passes(['test', 'specs/send.cjs'], { settings }),
+        /only `hardhat node` uses `--port`/,
+      );
+
+      await call('hardhat_reset');
+      await call('eth_sendTransaction', { to: PAID, value: '0x1' });
+      const direct = clientOf(`http://127.0.0.1:${port + 1}`);
+      assert.equal(await direct.call('eth_getBalance', PAID, 'latest'), '0x1');
+    });
+
     test('each printed block exists, and the explorer is served', async (t) => {
       const { call, program } = await serve(t, {
         network: { mining: { auto: true, interval: 1000 } },

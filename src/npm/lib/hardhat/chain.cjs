@@ -3,7 +3,7 @@
 'use strict';
 
 const { EventEmitter } = require('node:events');
-const { SAVING, among } = require('../branch-flags.cjs');
+const { PORT_FLAGS, SAVING, among } = require('../branch-flags.cjs');
 const { hasHistory } = require('../defaults.cjs');
 const { ChainError, SolidityError, hardhatError } = require('./errors.cjs');
 const { afterRequest, beforeRequest, saveFailures } = require('./failed-tests.cjs');
@@ -221,7 +221,7 @@ class HardhatChain extends EventEmitter {
   /** As in Hardhat, a reset without `forking` leaves a fork. */
   async #reset(/** @type {Network | undefined} */ forking) {
     // A second node could not share the files or the port of the first one.
-    if (this.#isServed && this.#place && among(this.#project.flags, [...SAVING, '--port', '-p', '--ipc']).length > 0) {
+    if (this.#isServed && this.#place && among(this.#project.flags, [...SAVING, ...PORT_FLAGS, '--ipc']).length > 0) {
       await this.#place.provider.send('hardhat_reset', [{ forking }]);
       this.#steady.clear();
     } else {

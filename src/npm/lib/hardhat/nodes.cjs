@@ -8,7 +8,7 @@
 const { writeFileSync } = require('node:fs');
 const { join, resolve } = require('node:path');
 const { createInterface } = require('node:readline');
-const { SAVING, among, branchWarnings, storageFlags, withoutSaving } = require('../branch-flags.cjs');
+const { PORT_FLAGS, SAVING, among, branchWarnings, portFlags, storageFlags, withoutExclusive } = require('../branch-flags.cjs');
 const { bridge } = require('../bridge.cjs');
 const { NodeProcess, makeFolder, removeFolder } = require('../node-process.cjs');
 const { Provider } = require('../provider.cjs');
@@ -53,7 +53,7 @@ async function start({ name, config, flags, root, block }, shared) {
   try {
     const file = join(folder, 'config.toml');
     writeFileSync(file, config, { mode: 0o600 });
-    const args = ['--config', file, '--nodes', '1', '--port', '0', ...storageFlags(flags), '--disable-console-log', ...shared, ...flags];
+    const args = ['--config', file, '--nodes', '1', ...portFlags(flags), ...storageFlags(flags), '--disable-console-log', ...shared, ...flags];
     if (block !== undefined) args.push('--fork-block-number', block);
     const child = new NodeProcess(args, { cwd: root, onLine: (line) => logged.size > 0 && console.log(line), path: privatePath(flags) });
     createInterface(child.child.stderr).on('line', (line) => line.startsWith('Warning: ') && warn(line.replace('Warning: ', '')));
@@ -94,7 +94,11 @@ function flagsForTests(flags, root) {
   for (const name of among(flags, SAVING)) {
     warn(`only \`hardhat node\` saves anything with \`${name}\`, because tests and scripts run on a temporary chain`);
   }
-  const kept = withoutSaving(flags, (path) => resolve(root, path));
+  for (const name of among(flags, PORT_FLAGS)) {
+    warn(`only \`hardhat node\` uses \`${name}\`, because tests and scripts run on a private node`);
+  }
+
+  const kept = withoutExclusive(flags, (path) => resolve(root, path));
   branchWarnings(kept).forEach(warn);
   return kept;
 }
