@@ -61,9 +61,6 @@ pub use protocol::{
     limits::{CallGas, Limits},
 };
 #[cfg(feature = "server")]
-#[doc(hidden)]
-pub use server::gateway;
-#[cfg(feature = "server")]
 pub use server::{
     PageFile, RpcServer,
     config::{Allowed, Listen, RpcConfig, ServerConfig, parse_host},
@@ -72,6 +69,9 @@ pub use server::{
     reports::Reports,
     serve::{serve, serve_measuring},
 };
+#[cfg(feature = "server")]
+#[doc(hidden)]
+pub use server::{gateway, serve::serve_remembering};
 
 /// Returns the names of all methods, with aliases.
 pub fn method_names() -> impl Iterator<Item = &'static str> {

@@ -204,7 +204,7 @@ impl Servers {
                 Arc::new(move |method: &str| seen.lock().unwrap().push(method.to_owned()));
             servers.push(
                 crate::server::serve::serve_where(
-                    (config, praline_chain::spec::Measures::default()),
+                    (config, praline_chain::spec::Measures::default(), None),
                     backend,
                     events,
                     on_request,

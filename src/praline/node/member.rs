@@ -73,11 +73,19 @@ impl Member {
         let RpcSetup {
             config,
             measures,
+            client_memory,
             on_request,
             copied,
             compared,
         } = rpc_parts;
-        let server = praline_rpc::serve_measuring(config, measures, backend, events, on_request);
+        let server = praline_rpc::serve_remembering(
+            config,
+            measures,
+            client_memory,
+            backend,
+            events,
+            on_request,
+        );
         let server = server.await.map_err(|error| NodeError::Start {
             member: self.name.clone(),
             source: Box::new(error),

@@ -133,11 +133,10 @@ impl Shared {
         if let (Some(setup), Some(declared)) = (&mut member.rpc_parts, &self.declared) {
             setup.compared.clone_from(&declared.compared);
         }
-        member.serve().await?;
-        if let Some((server, memory)) = member.rpc.as_ref().zip(self.client_memory.as_ref()) {
-            server.remember_clients(memory);
+        if let Some(setup) = &mut member.rpc_parts {
+            setup.client_memory.clone_from(&self.client_memory);
         }
-        Ok(())
+        member.serve().await
     }
 
     /// Starts a killed member. Its previous instance may release its files a moment after its end.

@@ -3,8 +3,8 @@
 use super::output::NodeOutput;
 use crate::config::{Config, MemberConfig};
 use praline_chain::spec::Measures;
-use praline_rpc::{ClusterIdentity, Listen, OnRequest, RpcConfig};
-use std::{collections::BTreeMap, net::TcpListener};
+use praline_rpc::{ClientMemory, ClusterIdentity, Listen, OnRequest, RpcConfig};
+use std::{collections::BTreeMap, net::TcpListener, sync::Arc};
 
 /// The arguments of a member's RPC server.
 #[derive(derive_more::Debug)]
@@ -12,6 +12,7 @@ use std::{collections::BTreeMap, net::TcpListener};
 pub(super) struct RpcSetup {
     pub(super) config: RpcConfig,
     pub(super) measures: Measures,
+    pub(super) client_memory: Option<Arc<ClientMemory>>,
     pub(super) on_request: OnRequest,
     pub(super) copied: BTreeMap<String, serde_json::Value>,
     pub(super) compared: BTreeMap<String, String>,
@@ -25,6 +26,7 @@ pub(super) fn rpc_setup(
     output: &NodeOutput,
 ) -> RpcSetup {
     RpcSetup {
+        client_memory: None,
         config: RpcConfig {
             console: output.console(),
             traces: output.traces(),

@@ -95,13 +95,14 @@ impl ForMembers {
     /// Fetches the filters whenever this member lacks them.
     async fn keep_filters(&self) {
         let filters = &self.shared.main().filters;
+        let memory = self.shared.main().client_memory();
         loop {
             let mut pause = COPY_PAUSES[0];
-            filters.fetch_copy(&self.peers).await;
+            filters.fetch_copy(&self.peers, memory).await;
             while !filters.is_copied() {
                 sleep(pause).await;
                 pause = COPY_PAUSES[1].min(pause * 5 / 4);
-                filters.fetch_copy(&self.peers).await;
+                filters.fetch_copy(&self.peers, memory).await;
             }
             self.copy_filters_of_chains().await;
             self.lacks_filters.notified().await;

@@ -20,6 +20,7 @@ use crate::{
             usage::{DiskUsage, Usage},
         },
         rules::{Rules, SharedConfig},
+        wallets::ClientMemory,
     },
     endpoint::{registry, urls::Urls},
     server,
@@ -55,7 +56,6 @@ pub fn serve(
 ///
 /// # Errors
 /// The address cannot be bound.
-#[inline(never)] // With the box, this compiles the server here instead of in each caller.
 pub fn serve_measuring(
     config: RpcConfig,
     measures: Measures,
@@ -63,8 +63,23 @@ pub fn serve_measuring(
     events: broadcast::Sender<ChainEvent>,
     on_request: OnRequest,
 ) -> BoxFuture<'static, io::Result<RpcServer>> {
+    serve_remembering(config, measures, None, backend, events, on_request)
+}
+
+/// Like [`serve_measuring`], but restores the filters of the previous run before the first request,
+/// and records what clients see of this run.
+#[doc(hidden)]
+#[inline(never)] // With the box, this compiles the server here instead of in each caller.
+pub fn serve_remembering(
+    config: RpcConfig,
+    measures: Measures,
+    memory: Option<Arc<ClientMemory>>,
+    backend: Arc<dyn Backend>,
+    events: broadcast::Sender<ChainEvent>,
+    on_request: OnRequest,
+) -> BoxFuture<'static, io::Result<RpcServer>> {
     serve_where(
-        (config, measures),
+        (config, measures, memory),
         backend,
         events,
         on_request,
@@ -88,12 +103,6 @@ impl RpcServer {
     ) {
         let config = &self.urls.main.node().rules.config;
         config.get_or_init(|| SharedConfig { copied, compared });
-    }
-
-    /// Restores the filters of the previous run, and records what clients see of this one.
-    #[doc(hidden)]
-    pub fn remember_clients(&self, memory: &Arc<crate::context::wallets::ClientMemory>) {
-        memory.attach(self.urls.main.context());
     }
 }
 
@@ -135,7 +144,7 @@ fn rules(config: &RpcConfig) -> Rules {
 
 /// Like [`serve`], but with a custom check for local clients.
 pub(crate) async fn serve_where(
-    (mut config, measures): (RpcConfig, Measures),
+    (mut config, measures, memory): (RpcConfig, Measures, Option<Arc<ClientMemory>>),
     backend: Arc<dyn Backend>,
     events: broadcast::Sender<ChainEvent>,
     on_request: OnRequest,
@@ -191,6 +200,9 @@ pub(crate) async fn serve_where(
             .unwrap_or_default()
     });
     let context = urls.main.context();
+    if let Some(memory) = memory {
+        memory.attach(context);
+    }
     keeper::start(&context.node.contracts, &context.node.host);
     if context.printer.prints_separately() {
         let events = context.events.subscribe();

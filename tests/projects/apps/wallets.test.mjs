@@ -28,6 +28,8 @@ async function start(t, flags) {
       return call('eth_sendRawTransaction', await wallet.signTransaction(transfer));
     },
     mined: (hash) => chain.node.until(new RegExp(`Transaction: ${hash}`, 'g')),
+    /** Returns the URL of a node, counted from 0. */
+    urlOf: (index) => shell.url.replace(/\d+$/, (port) => Number(port) + index),
     async restart(signal) {
       chain.node.child.kill(signal);
       await chain.node.ended;
@@ -92,3 +94,20 @@ test('a listener of ethers 6 hears the next chain', { timeout: 60_000 }, async (
   const hash = await call('eth_sendTransaction', { data: '0x5f5fa0' });
   assert.equal((await heard).transactionHash, hash);
 });
+
+for (const nodes of [1, 3]) {
+  test(`--nodes ${nodes}: a restored filter delivers each event once, at any node`, async (t) => {
+    const { call, restart, urlOf } = await start(t, ['--keep-wallets', '--nodes', `${nodes}`]);
+    const filter = await call('eth_newFilter', {});
+    await restart('SIGKILL');
+
+    for (const turn of [0, 1, 2, 3]) {
+      const hash = await call('eth_sendTransaction', { data: '0x5f5fa0' });
+      const logs = await clientOf(urlOf(turn % nodes)).call('eth_getFilterChanges', filter);
+      assert.deepEqual(
+        logs.map(({ transactionHash }) => transactionHash),
+        [hash],
+      );
+    }
+  });
+}

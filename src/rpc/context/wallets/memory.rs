@@ -35,8 +35,6 @@ pub struct ClientMemory {
     highest: Mutex<(Option<u64>, File)>,
     filters: Mutex<Vec<(String, FilterKind)>>,
     filters_path: PathBuf,
-    /// The filters of the previous run.
-    restored: Vec<(String, FilterKind)>,
 }
 
 impl ClientMemory {
@@ -51,7 +49,7 @@ impl ClientMemory {
         let stored: Vec<(String, wire::Kind)> =
             serde_json::from_slice(&fs::read(&filters_path).unwrap_or_default())
                 .unwrap_or_default();
-        let restored: Vec<_> = stored
+        let filters = stored
             .into_iter()
             .map(|(id, kind)| (id, kind.into()))
             .collect();
@@ -75,9 +73,8 @@ impl ClientMemory {
             .open(block_path)?;
         Ok(Self {
             highest: Mutex::new((highest, file)),
-            filters: Mutex::new(restored.clone()),
+            filters: Mutex::new(filters),
             filters_path,
-            restored,
         })
     }
 
@@ -94,11 +91,12 @@ impl ClientMemory {
         expect(dead_code, reason = "a tab has no such files")
     )]
     pub(crate) fn attach(self: &Arc<Self>, context: &Context) {
-        for (id, kind) in &self.restored {
-            // A filter that exceeds a limit is not restored, and its next poll fails.
-            let _ = context
-                .filters
-                .create_as(id.clone(), kind.clone(), Group::Local);
+        // The members of a cluster share their filters, and restore them in `Filters::fetch_copy`.
+        if context.peers().is_none() {
+            for (id, kind) in self.filters() {
+                // A filter that exceeds a limit is not restored, and its next poll fails.
+                let _ = context.filters.create_as(id, kind, Group::Local);
+            }
         }
 
         let memory = Arc::clone(context.node.wallets.memory.get_or_init(|| Arc::clone(self)));
@@ -110,6 +108,10 @@ impl ClientMemory {
         };
         note_head();
         context.backend.after_each_event(Box::new(note_head));
+    }
+
+    pub(crate) fn filters(&self) -> Vec<(String, FilterKind)> {
+        self.filters.lock().clone()
     }
 
     pub(super) fn highest_block(&self) -> Option<u64> {

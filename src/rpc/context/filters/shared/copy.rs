@@ -2,7 +2,7 @@
 
 use super::{
     super::{
-        Filters,
+        FilterKind, Filters,
         store::{Filter, SHARED},
     },
     Polls, wire,
@@ -11,6 +11,7 @@ use crate::{
     context::{
         delivered::Delivered,
         peers::{Message, ask_all},
+        wallets::ClientMemory,
     },
     protocol::{error::RpcError, limits::Group},
 };
@@ -68,6 +69,27 @@ struct CopiedFilter {
     polls: Polls,
     lowest_delivered: u64,
     idle: Duration,
+}
+
+impl Copied {
+    /// Returns the filters of a cluster in which no member has any: those of its previous run.
+    fn remembered(memory: Option<&ClientMemory>, end: LogIndex) -> Self {
+        let restore = |(id, kind): (String, FilterKind)| CopiedFilter {
+            id,
+            kind: (&kind).into(),
+            group: Group::Local,
+            next: end,
+            polls: Polls::default(),
+            lowest_delivered: Delivered::default().lowest(),
+            idle: Duration::ZERO,
+        };
+        let filters = memory.into_iter().flat_map(ClientMemory::filters);
+        Self {
+            end,
+            filters: filters.map(restore).collect(),
+            ..Self::default()
+        }
+    }
 }
 
 impl Filters {
@@ -158,15 +180,16 @@ impl Filters {
         })))
     }
 
-    /// Asks the other members for a copy, once. If none of them has the filters, there are none.
-    pub(crate) async fn fetch_copy(&self, peers: &Peers) {
+    /// Asks the other members for a copy, once. If none of them has the filters, there are only
+    /// those in `memory`.
+    pub(crate) async fn fetch_copy(&self, peers: &Peers, memory: Option<&ClientMemory>) {
         let mut has_none = peers.has_contact();
         let mut responses = ask_all::<Option<Copied>>(peers, &Message::CopyFilters, COPY_LIMIT);
         while let Some((_, response)) = responses.next().await {
             match response {
                 Some(Some(copy)) => {
                     has_none = false;
-                    if self.install(Some(copy), peers).is_some() {
+                    if self.install(Some(copy), peers, memory).is_some() {
                         return;
                     }
                 }
@@ -175,12 +198,17 @@ impl Filters {
             }
         }
         if has_none {
-            self.install(None, peers);
+            self.install(None, peers, memory);
         }
     }
 
     /// Takes a copy, or begins without one. Fails if this member has not kept all entries that follow the copy.
-    fn install(&self, copy: Option<Copied>, peers: &Peers) -> Option<()> {
+    fn install(
+        &self,
+        copy: Option<Copied>,
+        peers: &Peers,
+        memory: Option<&ClientMemory>,
+    ) -> Option<()> {
         let events = copy.iter().flat_map(|copy| &copy.events);
         let events =
             events.map(|(position, bytes, event)| Some((*position, event.decode()?, *bytes)));
@@ -191,10 +219,7 @@ impl Filters {
             || backlog.first.max(peers.applied() + 1),
             |(index, ..)| *index,
         );
-        let copy = copy.unwrap_or_else(|| Copied {
-            end: first,
-            ..Copied::default()
-        });
+        let copy = copy.unwrap_or_else(|| Copied::remembered(memory, first));
         let backlog = store.sharing.backlog.take_if(|_| copy.end >= first)?;
         store.sharing.end = copy.end;
         let mut tokens = copy.tokens.into_iter();
