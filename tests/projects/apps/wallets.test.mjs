@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { JsonRpcProvider, Wallet } from 'ethers';
+import { startGateway } from '../../clients/lib/serve.mjs';
 import { shellOf } from '../guides/reader.mjs';
 import { clientOf, startNode, temporary } from '../node.mjs';
 
@@ -30,9 +31,10 @@ async function start(t, flags) {
     mined: (hash) => chain.node.until(new RegExp(`Transaction: ${hash}`, 'g')),
     /** Returns the URL of a node, counted from 0. */
     urlOf: (index) => shell.url.replace(/\d+$/, (port) => Number(port) + index),
-    async restart(signal) {
+    async restart(signal, whileDown) {
       chain.node.child.kill(signal);
       await chain.node.ended;
+      whileDown?.();
       chain.node = await shell.serve(flags);
     },
   };
@@ -111,3 +113,23 @@ for (const nodes of [1, 3]) {
     }
   });
 }
+
+test('a gateway takes requests to the next chain, unless they may have happened', async (t) => {
+  const { call, restart, urlOf } = await start(t, []);
+  const { gateway, url } = await startGateway([0, 1, 2].map(urlOf));
+  t.after(() => gateway.stop());
+  const app = clientOf(url);
+
+  const waiting = { to: wallet.address, nonce: '0x9' };
+  const begun = assert.rejects(
+    app.call('eth_sendTransactionSync', waiting),
+    /started a new cluster.*may have the write/,
+  );
+  while ((await call('txpool_status')).queued === '0x0') await setTimeout(10);
+  let read;
+  await restart('SIGKILL', () => (read = app.call('eth_blockNumber')));
+
+  assert.equal(await read, '0x0');
+  await begun;
+  assert.equal((await call('txpool_status')).queued, '0x0');
+});

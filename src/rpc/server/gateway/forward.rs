@@ -197,15 +197,20 @@ impl Forwarded {
     async fn until_answered(&self) -> Result<Answer, Retry> {
         let members = &self.gateway.members;
         let mut retry = Retry::default();
-        // A write that one cluster may have taken must not reach its successor.
-        let mut first_cluster = None;
+        let mut cluster = None;
         let mut finds_owner = true;
         loop {
             let mut is_owned = false;
             for member in members.candidates() {
-                first_cluster = first_cluster.or_else(|| members.cluster());
+                let earlier = std::mem::replace(&mut cluster, members.cluster());
+                if earlier.is_some_and(|earlier| Some(earlier) != cluster)
+                    && !retry.follow_new_cluster(&self.body, &self.gateway.limits)
+                {
+                    return Err(retry);
+                }
+
                 let route = Route {
-                    cluster: first_cluster.unwrap_or_default(),
+                    cluster: cluster.unwrap_or_default(),
                     member,
                 };
                 let answer = tokio::select! {

@@ -24,12 +24,23 @@ const RETRY_LIMIT: Duration = Duration::from_secs(10);
 pub(super) struct Retry {
     first_failure: Option<Instant>,
     may_happen: bool,
+    /// Whether the cluster that may have taken the message has been replaced.
+    has_lost_cluster: bool,
 }
 
 impl Retry {
     pub(super) fn note_failure(&mut self, may_happen: bool) {
         self.first_failure.get_or_insert_with(Instant::now);
         self.may_happen |= may_happen;
+    }
+
+    /// Returns whether the message may go to the cluster that has replaced its first one. A write
+    /// that may have happened must not, because a restored backup could already contain it.
+    pub(super) fn follow_new_cluster(&mut self, message: &[u8], limits: &Limits) -> bool {
+        let mut methods = calls_in(message, limits).into_iter();
+        self.has_lost_cluster =
+            self.may_happen && methods.any(|(_, method)| method.is_some_and(Method::writes));
+        !self.has_lost_cluster
     }
 
     pub(super) fn is_over(&self, members: &Members) -> bool {
@@ -43,19 +54,24 @@ impl Retry {
     /// libraries repeat a request after other codes, and it would then get a new key.
     pub(super) fn errors(&self, message: &[u8], limits: &Limits) -> Reply {
         let is_batch = message.trim_ascii_start().starts_with(b"[");
+        let problem = if self.has_lost_cluster {
+            "the members have started a new cluster during this request"
+        } else {
+            "the gateway reaches no working majority of the cluster (see `praline status`)"
+        };
+
         let mut reply = Reply::default();
         for (id, method) in calls_in(message, limits) {
             let Some(id) = id else { continue };
             let writes = method.is_some_and(Method::writes);
             let outcome = match (writes, self.may_happen) {
+                (true, true) if self.has_lost_cluster => "; the earlier one may have the write",
                 (true, true) => "; the write may still happen",
                 (true, false) => "; the write will not happen",
                 (false, _) => "",
             };
             let error = RpcError::from(WriteError::Unavailable(Unavailable {
-                outage: Some(format!(
-                    "the gateway reaches no working majority of the cluster (see `praline status`){outcome}"
-                )),
+                outage: Some(format!("{problem}{outcome}")),
                 may_happen: writes && self.may_happen,
                 retry_after_ms: 1_000,
                 ..Unavailable::default()
