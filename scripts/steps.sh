@@ -62,9 +62,9 @@ step rust                    second  alone           1350 "$clients proxy +rust"
 step upgrade                 second  alone             20 'build old +rust'                 test_upgrade
 step page                    long    alone            290 "$projects browser proxy ~chromium retry" node tests/clients/page/run.mjs
 step tabs                    second  alone            170 "$clients tab browser ~chromium retry" test_tabs
-step gateway                 second  alone            150 "$projects pip proxy ~go"         test_gateway
+step gateway                 second  alone            170 "$projects pip proxy ~go"         test_gateway
 step apps                    long    alone            150 "$projects browser ~chromium retry" test_apps
-step everyday                long    alone            130 "$peers recipes-install pytest browser ~chromium retry" test_everyday_failures
+step everyday                long    alone             70 "$peers recipes-install pytest browser ~chromium retry" test_everyday_failures
 step gateway-faults          weekly  alone            300 "$projects pip ~go"               test_gateway_for_long
 step machines                turns   alone             45 "$clients pip proxy"              node tests/clients/machines/run.mjs
 step web3-own                turns   alone             50 "$clients pytest retry"           test_clients three web3_integration
@@ -77,7 +77,7 @@ step sweeps                  weekly  alone            300 'build +rust'         
 step fork-seeds              weekly  shared           120 'build +rust'                     test_fork_seeds
 step go                      second  shared:go        150 "$clients ~go"                    tests/go/run.sh
 step projects-on-three       second  shared:projects   30 "$projects"                       node tests/projects/run.mjs three
-step debugger                second  shared:projects  100 "$projects retry"                 test_debugger
+step debugger                second  shared:projects   80 "$projects retry"                 test_debugger
 step drop-in                 long    shared:projects  450 "$projects recipes-install retry" test_drop_in
 step projects-on-one         turns   shared:projects   30 "$projects retry"                 node tests/projects/run.mjs one
 step clients-on-three        first   shared           170 "$clients pip"                    test_clients three
@@ -123,7 +123,7 @@ step fuzz                    soak    alone           5400 '+rust'               
 step js-tracer-tests         soak    alone           1200 '+rust'                           as_one_test test_js_tracers
 step tools                   soak    alone           1200 'build +python'                   as_one_test scripts/test_tools.sh
 step install                 soak    alone           3000 '+rust +python'                   as_one_test scripts/test_install.sh
-step packages                soak    alone           4800 '+rust +python'                   as_one_test build_packages
+step packages                soak    alone           5000 "clients-install browser proxy +rust +python" test_packages
 
 # Prints what this machine lacks of the optional tool $1.
 lacks() {
@@ -149,7 +149,11 @@ build_tab() { is_selected tab-release || PRALINE_TAB_PROFILE=tab-dev scripts/bro
 
 build_last_release() { [[ -n "${PRALINE_OLD:-}" ]] || scripts/old.sh --last >"$log/old"; }
 
-build_packages() { scripts/package.sh "$log/packages"; }
+# PRALINE_PACKAGES names a directory that scripts/package.sh has filled, to take instead of a build.
+test_packages() {
+    [[ -n ${PRALINE_PACKAGES:-} ]] || scripts/package.sh "$log/packages" || return
+    PRALINE_PACKAGES=${PRALINE_PACKAGES:-$log/packages} test_folder tests/packages
+}
 
 # The contracts are compiled here, so that suites that run side by side only read them.
 install_clients() {
@@ -297,13 +301,20 @@ test_accuracy() {
 }
 
 test_endurance() {
-    PRALINE_LOAD_SECONDS=1800 cargo test --locked --release --test cluster -- --ignored --test-threads 1 \
+    # Only the nodes need an optimized build, and PRALINE_TEST_PROGRAM may name one.
+    local profile=release
+    [[ -z ${PRALINE_TEST_PROGRAM:-} ]] || profile='test'
+    PRALINE_LOAD_SECONDS=1800 cargo test --locked --profile $profile --test cluster -- --ignored --test-threads 1 \
         endurance fifty_leaders away_for_ten a_thousand_reverts
 }
 
 # Each run of the workflow has other seeds. Those from 1,000,000 have named chains.
 test_new_seeds() {
     local plain=$((${GITHUB_RUN_NUMBER:-1} * 5000)) named=$((1000000 + ${GITHUB_RUN_NUMBER:-1} * 1000))
+    if [[ -n ${PRALINE_TEST_PROGRAM:-} ]]; then
+        "$PRALINE_TEST_PROGRAM" sim --seed $plain --count 5000 && "$PRALINE_TEST_PROGRAM" sim --seed $named --count 1000
+        return
+    fi
     PRALINE_SIM_SEEDS=$plain-$((plain + 5000)),$named-$((named + 1000)) cargo test --locked --release -p simulator --test seeds
 }
 
