@@ -10,6 +10,11 @@
 #
 # SYSTEM is Node's name, such as linux-x64. PRALINE_BUILT names a directory with `praline` and `simulator`, such as target/debug,
 # to take instead of a build. PRALINE_PROFILE replaces the profile `dist`, and PRALINE_EMBED_TAB a build of the node for tabs.
+#
+# PRALINE_PGO=auto optimizes `dist` with the profile of a training run if this machine can make one,
+# and PRALINE_PGO=required fails if it cannot. The training needs `llvm-profdata` from
+# `rustup component add llvm-tools`, or its path in LLVM_PROFDATA.
+#
 # Needs Rust, Node, Perl, and Python with pip and venv. Nothing is published.
 set -euo pipefail
 
@@ -25,16 +30,76 @@ mkdir -p "$1"
 out=$(cd "$1" && pwd)
 built=${PRALINE_BUILT:+$(cd "$PRALINE_BUILT" && pwd)}
 cd "$(dirname "$0")/.."
-target_dir=${CARGO_TARGET_DIR:-$PWD/target}
+target_dir=$(mkdir -p "${CARGO_TARGET_DIR:-target}" && cd "$_" && pwd)
+
+pgo=${PRALINE_PGO:-off}
+if [[ ! $pgo =~ ^(auto|off|required)$ ]]; then
+    echo "PRALINE_PGO is \`$pgo\`, and must be auto, off or required" >&2
+    exit 2
+fi
+
+# Runs a command with the further flag $1 for rustc. In this form, a path may contain spaces.
+with_rustc_flag() {
+    local rustc_flags
+    read -ra rustc_flags <<<"${RUSTFLAGS:-}"
+    rustc_flags+=("$1")
+    CARGO_ENCODED_RUSTFLAGS=$(IFS=$'\x1f' && echo "${rustc_flags[*]}") "${@:2}"
+}
+
+# Writes the profile $1 for the target $2. The other arguments are cargo's, and must equal those of
+# the final build, because they decide the names by which the profile knows the functions.
+train() {
+    local counters=$1.counters
+    local profdata=${LLVM_PROFDATA:-$(rustc --print sysroot)/lib/rustlib/$2/bin/llvm-profdata}
+    if [[ $2 == *-windows-* ]]; then
+        echo "on Windows, the training cannot stop a node so that it writes its profile" >&2
+        return 1
+    elif ! "$profdata" merge --help >/dev/null 2>&1; then
+        echo "the training needs $profdata; run \`rustup component add llvm-tools\`" >&2
+        return 1
+    fi
+
+    rm -rf "$counters"
+    with_rustc_flag "-Cprofile-generate=$counters" cargo build "${@:3}" --bin praline --target "$2" &&
+        env -u LLVM_PROFILE_FILE -u PRALINE_COUNTS scripts/pgo/train.sh "$built/praline" &&
+        "$profdata" merge --output "$1" "$counters"
+}
+
+# Returns whether the profile $1 knows a crate of the build that has followed it. rustc silently
+# ignores a profile whose crates have other ids.
+fits_build() {
+    local id
+    id=$(find "$built" -name 'libpraline_rpc-*.rlib' -newer "$1" \
+        -exec grep -aohm1 'praline_rpc\.[0-9a-f]*-cgu' {} +)
+    [[ -n $id ]] && grep -aqF "$id" "$1" && return
+    echo "the profile does not fit the final build" >&2
+    return 1
+}
+
+do_without_profile() {
+    echo "warning: the binaries lack profile-guided optimization" >&2
+    [[ $pgo != required ]] || exit 1
+}
 
 # Builds the binaries, and sets `built` to their directory.
 build() {
     local profile=${PRALINE_PROFILE:-dist} host
-    local flags=(--locked --profile "$profile" --package praline --package simulator --bins --features praline/js-tracer)
+    local flags=(--locked --profile "$profile" --package praline --package simulator --features praline/js-tracer)
     [[ -n "${PRALINE_EMBED_TAB+set}" ]] || PRALINE_EMBED_TAB=$(scripts/browser.sh --build-tab)
     export PRALINE_EMBED_TAB
     host=$(rustc -vV | sed -n 's/^host: //p')
     built="$target_dir/$host/${profile/#dev/debug}"
+
+    local cargo=(cargo) trained="$target_dir/praline.profdata"
+    if [[ $profile == dist && $pgo != off ]]; then
+        if train "$trained" "$host" "${flags[@]}"; then
+            cargo=(with_rustc_flag "-Cprofile-use=$trained" cargo)
+        else
+            do_without_profile
+        fi
+    fi
+
+    flags+=(--bins)
     if [[ $host == *-windows-* ]]; then
         # Without this, the binaries need Visual C++'s runtime library.
         RUSTFLAGS="-C target-feature=+crt-static" cargo build "${flags[@]}" --target "$host"
@@ -43,15 +108,19 @@ build() {
         local zig="$target_dir/zigbuild" newest
         [[ -x $zig/bin/cargo-zigbuild ]] || python3 -m venv "$zig"
         "$zig/bin/pip" install --quiet --disable-pip-version-check cargo-zigbuild==0.24.1 ziglang==0.15.2
-        PATH="$zig/bin:$PATH" cargo zigbuild "${flags[@]}" --target "$host.$glibc"
+        # zigbuild turns this setting off, which gives all functions other names than in training.
+        flags+=(--config target-applies-to-host=true)
+        PATH="$zig/bin:$PATH" "${cargo[@]}" zigbuild "${flags[@]}" --target "$host.$glibc"
         newest=$(objdump -T "$built/praline" "$built/simulator" | grep -o 'GLIBC_[0-9.]*' | sort -V | tail -1)
         if [[ $(printf '%s\n' "$newest" "GLIBC_$glibc" | sort -V | tail -1) != "GLIBC_$glibc" ]]; then
             echo "the binaries need $newest" >&2
             exit 1
         fi
     else
-        cargo build "${flags[@]}" --target "$host"
+        "${cargo[@]}" build "${flags[@]}" --target "$host"
     fi
+
+    [[ ${cargo[0]} == cargo ]] || fits_build "$trained" || do_without_profile
 }
 
 notices() {
