@@ -62,9 +62,9 @@ step rust                    second  alone           1350 "$clients proxy +rust"
 step upgrade                 second  alone             20 'build old +rust'                 test_upgrade
 step page                    long    alone            290 "$projects browser proxy ~chromium retry" node tests/clients/page/run.mjs
 step tabs                    second  alone            170 "$clients tab browser ~chromium retry" test_tabs
-step gateway                 second  alone            170 "$projects pip proxy ~go"         test_gateway
-step apps                    long    alone            150 "$projects browser ~chromium retry" test_apps
-step everyday                long    alone             70 "$peers recipes-install pytest browser ~chromium retry" test_everyday_failures
+step gateway                 second  alone            240 "$projects pip proxy ~go"         test_gateway
+step apps                    long    alone            100 "$projects browser ~chromium retry" test_apps
+step everyday                long    alone            110 "$peers recipes-install pytest browser ~chromium retry" test_everyday_failures
 step gateway-faults          weekly  alone            300 "$projects pip ~go"               test_gateway_for_long
 step machines                turns   alone             45 "$clients pip proxy"              node tests/clients/machines/run.mjs
 step web3-own                turns   alone             50 "$clients pytest retry"           test_clients three web3_integration
@@ -77,7 +77,7 @@ step sweeps                  weekly  alone            300 'build +rust'         
 step fork-seeds              weekly  shared           120 'build +rust'                     test_fork_seeds
 step go                      second  shared:go        150 "$clients ~go"                    tests/go/run.sh
 step projects-on-three       second  shared:projects   30 "$projects"                       node tests/projects/run.mjs three
-step debugger                second  shared:projects   80 "$projects retry"                 test_debugger
+step debugger                second  shared:projects  220 "$projects retry"                 test_debugger
 step drop-in                 long    shared:projects  450 "$projects recipes-install retry" test_drop_in
 step projects-on-one         turns   shared:projects   30 "$projects retry"                 node tests/projects/run.mjs one
 step clients-on-three        first   shared           170 "$clients pip"                    test_clients three
