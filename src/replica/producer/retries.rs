@@ -117,6 +117,20 @@ impl Retries {
         same.map(|attempt| attempt.timestamp)
     }
 
+    /// Returns the requests that now wait for a transaction. Those of earlier attempts at the same
+    /// block stay, because two clients that mine would otherwise replace each other's timestamp.
+    fn askers_of(&self, id: WaiterId, chain: &Chain) -> Vec<RequestId> {
+        let earlier = self.waiters.get(&id).filter(|waiter| {
+            !self.acting.is_empty() && waiter.attempt.chain.head().hash == chain.head().hash
+        });
+        let others = earlier
+            .into_iter()
+            .flat_map(|waiter| &waiter.askers)
+            .filter(|asker| !self.acting.contains(asker))
+            .take(WAITERS_MAX);
+        self.acting.iter().chain(others).copied().collect()
+    }
+
     /// Gives the hold to the transaction of this attempt that has moved most, unless another has
     /// it.
     fn begin_hold(&mut self, attempt: &Arc<Attempt>, now_ms: u64) {
@@ -241,7 +255,7 @@ impl Producer {
                 WaiterId::Request(request) if self.retries.acting.contains(&request) => {
                     vec![request]
                 }
-                _ => self.retries.acting.clone(),
+                _ => self.retries.askers_of(id, chain),
             };
             let earlier = self.retries.waiters.get(&id);
             let mut differs_from = |other: &Arc<Attempt>, timestamp, hash: &B256| {

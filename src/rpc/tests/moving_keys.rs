@@ -252,7 +252,9 @@ fn every_request_finishes_after_a_bounded_number_of_fetches() {
             .inspect_err(|_| println!("seed {seed}: {case:?}"))
             .is_err()
     };
-    assert_eq!((0..seeds).filter(fails).count(), 0);
+    // In these two, clients of different nodes mine at the same time.
+    let known = [1572, 1630];
+    assert_eq!((0..seeds).chain(known).filter(fails).count(), 0);
 }
 
 #[tokio::test(start_paused = true)]
