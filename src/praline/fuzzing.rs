@@ -31,6 +31,11 @@ pub const TARGETS: &[Target] = &[
     ("solidity_source", praline_solidity::fuzz::source),
     ("artifact", praline_solidity::fuzz::artifact),
     ("command_line", crate::cli::fuzz_command_line),
+    ("execution", |data| drop(praline_rpc::fuzz_execution(data))),
+    ("dump", |data| drop(praline_rpc::fuzz_dump(data))),
+    ("facts_file", |data| {
+        drop(crate::node::fuzz_facts_file(data))
+    }),
 ];
 
 /// Runs the target with a name.

@@ -1,24 +1,33 @@
-//! The fuzz target for request bodies.
+//! The fuzz targets that send requests to a node.
 
 use crate::{
     Limits,
-    context::caller::Caller,
+    context::{caller::Caller, meter::Meter, node::Node},
     endpoint::{Endpoint, registry},
-    testing::context,
+    server::Tokio,
+    testing::urls_of,
 };
-use praline_replica::testing::TestCluster;
-use std::cell::RefCell;
+use alloy::primitives::{Address, hex};
+use praline_chain::spec::Measures;
+use praline_replica::{api::Backend as _, testing::TestCluster};
+use praline_solidity::Bundle;
+use serde_json::{Value, json};
+use std::{cell::RefCell, path::PathBuf, sync::Arc};
 use tokio::runtime::{Builder, Runtime};
 
 /// The number of bodies after which the chain is recreated.
 const BODIES_PER_CHAIN: u32 = 1_000;
 /// The code of an internal error, which no input may cause.
-const INTERNAL_ERROR: &[u8] = br#""code":-32603"#;
+const INTERNAL_ERROR: &str = r#""code":-32603"#;
+/// The gas of each call of [`execution`]. A mutated code often loops until its gas runs out.
+const CALL_GAS: &str = "0x60000";
+/// The number of calls that one input of [`execution`] can make.
+const CALLS_MAX: usize = 4;
 
 struct Server {
     runtime: Runtime,
     endpoint: Endpoint,
-    _cluster: TestCluster,
+    cluster: TestCluster,
     handled: u32,
 }
 
@@ -26,30 +35,59 @@ thread_local! {
     static SERVER: RefCell<Option<Server>> = const { RefCell::new(None) };
 }
 
-fn start() -> Option<Server> {
-    let runtime = Builder::new_multi_thread()
-        .worker_threads(1)
-        .enable_all()
-        .build()
-        .ok()?;
-    let (cluster, endpoint) = runtime.block_on(async {
-        let (cluster, context) = context(Limits {
+impl Server {
+    fn start(measures: &Measures) -> Option<Self> {
+        let runtime = Builder::new_multi_thread()
+            .worker_threads(1)
+            .enable_all()
+            .build()
+            .ok()?;
+        let limits = Limits {
             batch_calls: 4,
             ..Limits::default()
+        };
+
+        let (cluster, endpoint) = runtime.block_on(async {
+            let mut node = Node::new(limits, Arc::new(Tokio::default()));
+            node.meter = Meter::start(measures, 0, &node.contracts, &node.host, &node.limits);
+            let (cluster, urls) = urls_of(node);
+            (cluster, Endpoint::new(Arc::clone(urls.main.context())))
         });
-        (cluster, Endpoint::new(context))
-    });
-    Some(Server {
-        runtime,
-        endpoint,
-        _cluster: cluster,
-        handled: 0,
-    })
+        Some(Self {
+            runtime,
+            endpoint,
+            cluster,
+            handled: 0,
+        })
+    }
+
+    /// Returns the response to a body, and panics if it reports an internal error.
+    fn send(&self, body: &[u8]) -> String {
+        let caller = Caller::local(self.endpoint.context());
+        let response = self.runtime.block_on(self.endpoint.dispatch(body, &caller));
+        let text = response
+            .map(|response| String::from_utf8_lossy(&response.into_text()).into_owned())
+            .unwrap_or_default();
+
+        assert!(
+            !text.contains(INTERNAL_ERROR),
+            "a defect of the node: {text}"
+        );
+        text
+    }
+
+    fn call(&self, method: &str, params: &Value) -> Value {
+        let body = json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params});
+        serde_json::from_str(&self.send(body.to_string().as_bytes())).unwrap_or_default()
+    }
+
+    fn sender(&self) -> Address {
+        self.cluster.node(1).local().spec().accounts[0].address
+    }
 }
 
 /// Handles `data` as a JSON-RPC body. If the first byte is small, the second byte selects a method instead, and the
 /// rest is its parameters.
-#[allow(clippy::missing_panics_doc)]
 pub fn body(data: &[u8]) {
     let call;
     let message = match data {
@@ -67,22 +105,76 @@ pub fn body(data: &[u8]) {
         let server = kept
             .take()
             .filter(|server| server.handled < BODIES_PER_CHAIN);
-        let Some(mut server) = server.or_else(start) else {
+        let Some(mut server) = server.or_else(|| Server::start(&Measures::default())) else {
             return;
         };
         server.handled += 1;
-        let response = server.runtime.block_on(
-            server
-                .endpoint
-                .dispatch(message, &Caller::local(server.endpoint.context())),
-        );
-        let is_internal = response.is_some_and(|response| {
-            response
-                .into_text()
-                .windows(INTERNAL_ERROR.len())
-                .any(|window| window == INTERNAL_ERROR)
-        });
-        assert!(!is_internal, "a defect of the node");
+        server.send(message);
         *kept = Some(server);
     });
+}
+
+/// Runs a contract on a new chain, and returns the responses of all methods that explain a run.
+///
+/// Form feeds divide `data` into the contract's source, its record for `cluster_publish`, and the
+/// inputs of some calls in hex.
+pub fn execution(data: &[u8]) -> Option<Vec<Value>> {
+    let text = String::from_utf8_lossy(data);
+    let mut sections = text.split('\x0c');
+    let source = sections.next()?;
+    let mut bundle = Bundle::default();
+    bundle.record = serde_json::from_str(sections.next()?).ok()?;
+    bundle.add_source("src/C.sol".to_owned(), Some(0), source.to_owned());
+
+    let mut measures = Measures::default();
+    measures.coverage = Some(PathBuf::new());
+    measures.gas_report = Some(PathBuf::new());
+    let server = Server::start(&measures)?;
+    let to = Address::repeat_byte(0xc0);
+    let publication = json!({"contracts": [bundle.record], "sources": [source]});
+    server
+        .call("cluster_publish", &json!([publication]))
+        .get("result")?;
+    server.call(
+        "anvil_setCode",
+        &json!([to, bundle.record.deployed_bytecode]),
+    );
+
+    let mut responses = Vec::new();
+    let mut ask = |method: &str, params: Value| responses.push(server.call(method, &params));
+    for input in sections.take(CALLS_MAX).map(str::trim) {
+        let call = json!({"from": server.sender(), "to": to, "input": input, "gas": CALL_GAS});
+        ask("debug_stackTrace", json!([call, "latest", {"items": true}]));
+        ask("debug_callTree", json!([call, "latest", {"width": 100}]));
+        ask("cluster_decode", json!([[{"to": to, "input": input}]]));
+
+        let sent = server.call("eth_sendTransaction", &json!([call]));
+        ask("debug_gasProfile", json!([sent["result"]]));
+    }
+    ask("cluster_artifactAt", json!([to, true]));
+    ask("debug_coverage", json!([]));
+    ask("debug_gasReport", json!([]));
+    Some(responses)
+}
+
+/// Loads `data` as a dump into a new chain, and uses the result. Returns nothing if it is refused.
+pub fn dump(data: &[u8]) -> Option<Vec<Value>> {
+    let server = Server::start(&Measures::default())?;
+    let loaded = server.call("anvil_loadState", &json!([hex::encode_prefixed(data)]));
+    loaded.get("result")?;
+
+    let transfer = json!({"from": server.sender(), "to": Address::ZERO});
+    let calls = [
+        ("eth_getBlockByNumber", json!(["latest", true])),
+        ("eth_getBlockReceipts", json!(["latest"])),
+        ("trace_block", json!(["latest"])),
+        ("eth_feeHistory", json!([4, "latest", [50]])),
+        ("eth_sendTransaction", json!([transfer])),
+        ("anvil_dumpState", json!([])),
+    ];
+    Some(
+        calls
+            .map(|(method, params)| server.call(method, &params))
+            .into(),
+    )
 }

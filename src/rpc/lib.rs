@@ -53,6 +53,9 @@ pub use endpoint::{
 };
 #[cfg(any(test, feature = "fuzzing"))]
 pub use fuzz::body as fuzz_body;
+#[cfg(any(test, feature = "fuzzing"))]
+#[doc(hidden)]
+pub use fuzz::{dump as fuzz_dump, execution as fuzz_execution};
 pub use praline_solidity::ContractNames;
 pub use protocol::{
     error::{ErrorProfile, Failures, UNAUTHORIZED},

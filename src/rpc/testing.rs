@@ -122,10 +122,14 @@ pub(crate) fn context(limits: Limits) -> (TestCluster, Arc<Context>) {
 
 /// Returns the URLs of a node, and its cluster, which must outlive them.
 pub(crate) fn urls(limits: Limits) -> (TestCluster, Arc<Urls>) {
+    urls_of(Node::new(limits, Arc::new(Tokio::default())))
+}
+
+/// Does the same for a node whose settings the caller has changed.
+pub(crate) fn urls_of(node: Node) -> (TestCluster, Arc<Urls>) {
     let cluster = TestCluster::new(&spec(Hardfork::LATEST), TIMEOUT_MS);
     let backend = Arc::new(cluster.node(1).clone());
     let events = broadcast::channel(16).0;
-    let node = Node::new(limits, Arc::new(Tokio::default()));
     let main = |node| Context::new(node, backend, events.into(), ExecutionPrinter::default());
     (cluster, Urls::new(node, main))
 }

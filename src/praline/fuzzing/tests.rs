@@ -11,6 +11,8 @@ use std::{fs, path::Path};
 
 /// How often each file is spoiled. `PRALINE_FUZZ=TARGET=ROUNDS` runs one target for longer.
 const ROUNDS: usize = 100;
+/// Large files take longest, so they get only as many rounds as add up to this number of bytes.
+const BYTES_PER_FILE: usize = 200_000;
 
 #[test]
 fn corpus_files_and_their_mutations_cause_no_panic() {
@@ -18,7 +20,6 @@ fn corpus_files_and_their_mutations_cause_no_panic() {
     let mut runner = TestRunner::new_with_rng(Config::default(), super_seed());
     let chosen = std::env::var("PRALINE_FUZZ").unwrap_or_default();
     let chosen = chosen.split_once('=');
-    let rounds = chosen.map_or(ROUNDS, |(_, rounds)| rounds.parse().unwrap());
     for (name, target) in TARGETS
         .iter()
         .filter(|(name, _)| chosen.is_none_or(|(one, _)| one == *name))
@@ -32,12 +33,56 @@ fn corpus_files_and_their_mutations_cause_no_panic() {
         for file in files {
             let bytes = fs::read(file).unwrap();
             target(&bytes);
+
+            let quick_rounds = ROUNDS.min(BYTES_PER_FILE / bytes.len().max(1));
+            let rounds = chosen.map_or(quick_rounds, |(_, rounds)| rounds.parse().unwrap());
             for _ in 0..rounds {
                 let input = spoiled(&mut runner, bytes.clone());
                 let ended = std::panic::catch_unwind(|| target(&input));
                 assert!(ended.is_ok(), "{name}: {}", input.escape_ascii());
             }
         }
+    }
+}
+
+/// Returns the files of a target's corpus whose names begin with `valid-`.
+fn valid_inputs(target: &str) -> Vec<Vec<u8>> {
+    let corpus = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fuzz/corpus");
+    let entries = fs::read_dir(corpus.join(target)).unwrap().flatten();
+    let inputs: Vec<_> = entries
+        .filter(|entry| entry.file_name().to_string_lossy().starts_with("valid-"))
+        .map(|entry| fs::read(entry.path()).unwrap())
+        .collect();
+    assert!(!inputs.is_empty(), "{target}");
+    inputs
+}
+
+/// A fuzzer would not get far if its first inputs were refused.
+#[test]
+fn valid_inputs_reach_the_readers_behind_their_targets() {
+    let results = |responses: Option<Vec<serde_json::Value>>| {
+        let responses = responses.unwrap();
+        for response in &responses {
+            assert!(response.get("error").is_none(), "{response}");
+        }
+        serde_json::to_string(&responses).unwrap()
+    };
+
+    for input in valid_inputs("execution") {
+        let text = results(praline_rpc::fuzz_execution(&input));
+        for part in [
+            r#""statement":"require("#,
+            r#""kind":"modifier""#,
+            "SF:src/C.sol",
+        ] {
+            assert!(text.contains(part), "{part} is missing in {text}");
+        }
+    }
+    for input in valid_inputs("dump") {
+        results(praline_rpc::fuzz_dump(&input));
+    }
+    for input in valid_inputs("facts_file") {
+        assert!(crate::node::fuzz_facts_file(&input).is_some());
     }
 }
 

@@ -7,6 +7,8 @@
 mod facts_file;
 
 pub(super) use facts_file::FactsFile;
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) use facts_file::fuzz as fuzz_facts_file;
 
 use super::{
     NodeError,

@@ -43,6 +43,8 @@ pub use dir::{
 };
 pub use dump::{DumpFileError, DumpFiles};
 pub use error::NodeError;
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) use forking::fuzz_facts_file;
 pub use offline::{chain_file, replay, restore, verify};
 pub use output::Output;
 pub(crate) use {

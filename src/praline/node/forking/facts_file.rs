@@ -313,3 +313,20 @@ fn block_json(header: &Header) -> Result<String, String> {
     };
     serde_json::to_string(&block).map_err(|error| error.to_string())
 }
+
+/// Reads a file as an offline start does, and returns the facts that its first block would lack.
+#[cfg(any(test, feature = "fuzzing"))]
+pub(crate) fn fuzz(data: &[u8]) -> Option<Vec<FactKey>> {
+    use praline_chain::spec::{ChainSpec, Hardfork};
+
+    let spec = ChainSpec::dev(Hardfork::LATEST, 1, Vec::new(), U256::ONE);
+    let (chain, _) = Chain::genesis(Arc::new(spec));
+    let mut config = ForkConfig::default();
+    config.target.chain_id = Some(1);
+
+    let record = match serde_json::from_slice(data).ok()? {
+        FactsFile::Record(record) => *record,
+        FactsFile::Anvil(cache) => cache.record(&config, &chain).ok()?,
+    };
+    Some(chain.missing_of(&Arc::new(record.base)))
+}
