@@ -34,7 +34,7 @@ pub const TARGETS: &[Target] = &[
     ("execution", |data| drop(praline_rpc::fuzz_execution(data))),
     ("dump", |data| drop(praline_rpc::fuzz_dump(data))),
     ("facts_file", |data| {
-        drop(crate::node::fuzz_facts_file(data))
+        drop(crate::node::fuzz_facts_file(data));
     }),
 ];
 
