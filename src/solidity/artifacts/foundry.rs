@@ -1,10 +1,10 @@
 //! Reads a project's `foundry.toml` as forge does, and the cache in which forge links artifacts to builds.
 
-use super::without_bom;
+use super::{read_regular_file, without_bom};
 use serde::Deserialize;
 use std::{
     collections::{BTreeMap, HashMap},
-    env, fs,
+    env, fs, io,
     path::{Path, PathBuf},
 };
 use toml::{Table, Value};
@@ -28,8 +28,8 @@ pub struct FoundryConfig {
 
 /// Reads a file. An error names the line but does not quote it, because it may have an API key.
 fn table(path: &Path) -> Result<Table, String> {
-    let bytes =
-        fs::read(path).map_err(|error| format!("cannot read {}: {error}", path.display()))?;
+    let bytes = read_regular_file(path)
+        .map_err(|error| format!("cannot read {}: {error}", path.display()))?;
     let text = without_bom(&bytes);
     toml::from_slice(text).map_err(|error| {
         let before = error
@@ -50,6 +50,20 @@ impl FoundryConfig {
     /// Reads a config with the `.env` in the directory `project`.
     #[doc(hidden)]
     pub fn read_file(path: &Path, project: &Path) -> Option<Self> {
+        Self::read_with(path, project, |env_path| fs::read(env_path))
+    }
+
+    /// Reads the config for a listing of artifacts. A password manager may serve `.env` through a
+    /// pipe, where each listing would wait for the user, so only a regular file is read.
+    pub(super) fn read_without_waiting(project: &Path) -> Option<Self> {
+        Self::read_with(&project.join(CONFIG), project, read_regular_file)
+    }
+
+    fn read_with(
+        path: &Path,
+        project: &Path,
+        read_env: fn(&Path) -> io::Result<Vec<u8>>,
+    ) -> Option<Self> {
         if !path.is_file() {
             return None;
         }
@@ -61,7 +75,8 @@ impl FoundryConfig {
             problem: None,
             env_problem: None,
         };
-        config.add_variables(&project.join(".env"));
+        let env_path = project.join(".env");
+        config.add_variables(&env_path, &read_env(&env_path).unwrap_or_default());
         config.add_file(path);
         if let Some(text) = config.variable("FOUNDRY_RPC_ENDPOINTS") {
             config.endpoints = text.parse().ok().filter(Value::is_table);
@@ -82,13 +97,12 @@ impl FoundryConfig {
         Some(config)
     }
 
-    fn add_variables(&mut self, path: &Path) {
-        let bytes = fs::read(path).unwrap_or_default();
+    fn add_variables(&mut self, path: &Path, bytes: &[u8]) {
         if bytes.contains(&0) {
             self.env_problem = Some(format!("{} is not in UTF-8", path.display()));
             return;
         }
-        let text = String::from_utf8_lossy(without_bom(&bytes))
+        let text = String::from_utf8_lossy(without_bom(bytes))
             .replace("\r\n", "\n")
             .replace('\r', "\n");
         for variable in dotenvy::from_read_iter(text.as_bytes()) {
@@ -160,7 +174,8 @@ impl FoundryConfig {
 
     /// Returns the directories of sources and libraries, with the targets of remappings.
     pub(super) fn source_dirs(&self, project: &Path) -> Vec<String> {
-        let remappings = fs::read_to_string(project.join("remappings.txt")).unwrap_or_default();
+        let remappings = read_regular_file(&project.join("remappings.txt")).unwrap_or_default();
+        let remappings = String::from_utf8_lossy(&remappings);
         let lists = ["libs", "allow_paths", "include_paths", "remappings"]
             .into_iter()
             .filter_map(|key| self.values(key).next()?.as_array());

@@ -143,7 +143,7 @@ impl Layout {
     }
 
     fn of_foundry(project: &Path) -> Option<Self> {
-        let config = FoundryConfig::read(project)?;
+        let config = FoundryConfig::read_without_waiting(project)?;
         let place =
             |key, default: &str| project.join(config.path(key).as_deref().unwrap_or(default));
         let plain = Self::plain(project, place("out", FOUNDRY_DIR));

@@ -424,12 +424,7 @@ fn read_file(full: &Path, path: &str, limit: Limit) -> Result<Vec<u8>, ArtifactE
         path: path.to_owned(),
         source,
     };
-    let metadata = fs::metadata(full).map_err(failed)?;
-    // A pipe or a device has no length.
-    if !metadata.is_file() {
-        return Err(failed(std::io::Error::other("it is no regular file")));
-    }
-    let bytes = metadata.len();
+    let bytes = fs::metadata(full).map_err(failed)?.len();
     if bytes > limit.value as u64 {
         return Err(ArtifactError::TooLarge {
             path: path.to_owned(),
@@ -437,7 +432,15 @@ fn read_file(full: &Path, path: &str, limit: Limit) -> Result<Vec<u8>, ArtifactE
             limit,
         });
     }
-    fs::read(full).map_err(failed)
+    read_regular_file(full).map_err(failed)
+}
+
+/// Reads a file unless it is a pipe or a device, whose content may never begin or end.
+fn read_regular_file(path: &Path) -> std::io::Result<Vec<u8>> {
+    if !fs::metadata(path)?.is_file() {
+        return Err(std::io::Error::other("it is no regular file"));
+    }
+    fs::read(path)
 }
 
 /// Returns whether a file or directory is hidden, or holds build info, dependencies, tests or scripts.

@@ -316,3 +316,22 @@ fn a_file_that_was_read_half_written_counts_once_it_is_whole() {
         assert_eq!(read(), expected, "{name}");
     }
 }
+
+#[cfg(unix)]
+#[test]
+fn a_pipe_in_the_project_does_not_stall_a_listing() {
+    for name in [".env", "remappings.txt", "base.toml", "out/Pipe.json"] {
+        let project = foundry();
+        project.write("foundry.toml", "[profile.default]\nextends = 'base.toml'");
+        let mkfifo = std::process::Command::new("mkfifo")
+            .arg(project.0.path().join(name))
+            .status();
+        assert!(mkfifo.unwrap().success());
+
+        let (sender, receiver) = std::sync::mpsc::channel();
+        let dir = project.0.path().to_owned();
+        std::thread::spawn(move || sender.send(Directories::new(dir, DEFAULT_LIMIT).list().len()));
+        let listed = receiver.recv_timeout(std::time::Duration::from_mins(1));
+        assert_eq!(listed, Ok(1), "{name}");
+    }
+}
