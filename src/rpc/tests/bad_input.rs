@@ -356,8 +356,7 @@ const LEFT_OUT: &[&str] = &[
 /// The number of random calls after which the chain is recreated.
 const CALLS_PER_CHAIN: u64 = 5_000;
 
-async fn noise(time: Duration, seed: u64) -> u64 {
-    let mut server = Server::new();
+fn noise(time: Duration, seed: u64) -> u64 {
     let names: Vec<_> = primary_names()
         .filter(|name| !LEFT_OUT.contains(name))
         .collect();
@@ -365,38 +364,45 @@ async fn noise(time: Duration, seed: u64) -> u64 {
     let last_call = std::env::var_os("PRALINE_NOISE_LAST");
     let begin = Instant::now();
     let (mut calls, mut slowest) = (0, (Duration::ZERO, ""));
+
     while begin.elapsed() < time {
-        let method = names[noise.below(names.len())];
-        let params = noise.params(&signature_of(method));
-        if let Some(file) = &last_call {
-            // Record the call first, because a stack overflow leaves no other trace of it.
-            let call = [method.as_bytes(), b" ", &params].concat();
-            std::fs::write(file, call).unwrap();
+        // A chain's tasks must end before its simulated log does, so each chain has its own runtime.
+        let mut builder = tokio::runtime::Builder::new_current_thread();
+        let runtime = builder.enable_all().build().unwrap();
+        let server = runtime.block_on(async { Server::new() });
+
+        for _ in (0..CALLS_PER_CHAIN).take_while(|_| begin.elapsed() < time) {
+            let method = names[noise.below(names.len())];
+            let params = noise.params(&signature_of(method));
+            if let Some(file) = &last_call {
+                // Record the call first, because a stack overflow leaves no other trace of it.
+                let call = [method.as_bytes(), b" ", &params].concat();
+                std::fs::write(file, call).unwrap();
+            }
+
+            let asked = Instant::now();
+            runtime.block_on(survive(&server, method, &params));
+            calls += 1;
+            if asked.elapsed() > slowest.0 {
+                slowest = (asked.elapsed(), method);
+            }
         }
-        let asked = Instant::now();
-        survive(&server, method, &params).await;
-        calls += 1;
-        if calls % CALLS_PER_CHAIN == 0 {
-            server = Server::new();
-        }
-        if asked.elapsed() > slowest.0 {
-            slowest = (asked.elapsed(), method);
-        }
+        drop(runtime);
     }
     println!("noise: slowest of {calls} calls: {slowest:?}");
     calls
 }
 
-#[tokio::test]
-async fn noise_for_a_moment() {
-    assert!(noise(Duration::from_secs(2), 1).await > 0);
+#[test]
+fn noise_for_a_moment() {
+    assert!(noise(Duration::from_secs(2), 1) > 0);
 }
 
 /// `PRALINE_NOISE_SECONDS` sets the duration, `PRALINE_NOISE_SEED` the first seed, and `PRALINE_NOISE_LAST` a file that
 /// records the call in progress.
-#[tokio::test]
+#[test]
 #[ignore = "runs as long as it is told to"]
-async fn noise_for_long() {
+fn noise_for_long() {
     let number = |name: &str, usual: u64| {
         let text = std::env::var(name).ok();
         text.map_or(usual, |text| text.parse().unwrap())
@@ -410,7 +416,7 @@ async fn noise_for_long() {
         counted.fetch_add(1, Ordering::Relaxed);
         usual_hook(info);
     }));
-    let calls = noise(time, seed).await;
+    let calls = noise(time, seed);
     assert_eq!(panics.load(Ordering::Relaxed), 0);
     println!("noise: {calls} calls in {time:?} from seed {seed}, each with a response");
 }
