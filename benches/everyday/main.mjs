@@ -7,14 +7,14 @@
 // includes the writes that follow the work, and excludes what the server uses when idle. `--quick`
 // takes one round at a tenth of each size. A full run fails if tracing a block that is ten times as
 // large costs Praline more than 15 times as much. `--baseline` measures another build by turns,
-// and adds the ratios to it. Linux only.
+// and adds the ratios to its CPU time and to its peak memory. Linux only.
 
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { foundry, praline } from '../../tests/clients/lib/serve.mjs';
 import { withServer } from './server.mjs';
-import { rest, usage } from './usage.mjs';
+import { peakKib, rest, usage } from './usage.mjs';
 import { choose, titleOf } from './workloads.mjs';
 
 const TENFOLD_COST_MAX = 15;
@@ -33,14 +33,19 @@ if (!Number.isInteger(rounds) || rounds < 1) {
 const chosen = choose(positionals);
 const commands = [ANVIL, ...commandsOf(praline), ...(values.baseline ? commandsOf(values.baseline) : [])];
 
-/** @type {(command: string[], workload: import('./workloads.mjs').Workload, size: number) => Promise<number>} */
+/** @typedef {{cpuMs: number, peakKib: number}} Cost */
+
+/** @type {Cost} */
+const LEFT_OUT = { cpuMs: NaN, peakKib: NaN };
+
+/** @type {(command: string[], workload: import('./workloads.mjs').Workload, size: number) => Promise<Cost>} */
 const cost = (command, workload, size) =>
   withServer(command, async ({ url, pid }) => {
     const work = await workload.prepare(url, size);
     await rest(pid);
     const busy = await usage(pid, () => work().then(() => rest(pid)));
     const idle = await usage(pid, () => sleep(1000));
-    return busy.cpuMs - (idle.cpuMs * busy.wallMs) / idle.wallMs;
+    return { cpuMs: busy.cpuMs - (idle.cpuMs * busy.wallMs) / idle.wallMs, peakKib: peakKib(pid) };
   });
 
 const median = (/** @type {number[]} */ samples) => samples.toSorted((one, other) => one - other)[samples.length >> 1];
@@ -48,27 +53,29 @@ const median = (/** @type {number[]} */ samples) => samples.toSorted((one, other
 /** Formats a figure. A dash stands for one that was left out, or is lost in the variation of an idle server. */
 function figure(/** @type {number} */ value) {
   if (!(value > 0)) return '–';
-  return value >= 10 ? Math.round(value).toLocaleString('en') : value.toPrecision(2);
+  return value >= 10 ? Math.round(value).toLocaleString('en') : value.toFixed(2);
 }
 
 const columns = ['anvil', 'one node', 'default', 'one node ÷ anvil', 'default ÷ anvil'];
-if (values.baseline) columns.push('one node ÷ baseline', 'default ÷ baseline');
+if (values.baseline) columns.push('one node ÷ baseline', 'default ÷ baseline', 'memory: one node ÷ baseline', 'memory: default ÷ baseline');
 console.log(`| CPU, ms | ${columns.join(' | ')} |\n| --- |${' --: |'.repeat(columns.length)}`);
 for (const workload of chosen) {
   const rows = [];
   for (const size of workload.sizes.map((full) => (values.quick ? full / 10 : full))) {
-    const targets = commands.map((command) => ({ command, samples: /** @type {number[]} */ ([]) }));
+    const targets = commands.map((command) => ({ command, samples: /** @type {Cost[]} */ ([]) }));
     for (let round = 0; round < rounds; round += 1) {
       for (const { command, samples } of targets) {
         const isLeftOut = command === ANVIL && size > (workload.anvilMax ?? Infinity);
         const measure = () => cost(command, workload, size);
         // anvil 1.7.1 sometimes loses the transaction that follows a revert. A failure of Praline ends the run.
-        samples.push(isLeftOut ? NaN : await (command === ANVIL ? measure().catch(measure).catch(measure) : measure()));
+        samples.push(isLeftOut ? LEFT_OUT : await (command === ANVIL ? measure().catch(measure).catch(measure) : measure()));
       }
     }
-    const [anvil, single, cluster, ...baseline] = targets.map(({ samples }) => median(samples));
+    const [anvil, single, cluster, ...baseline] = targets.map(({ samples }) => median(samples.map((sample) => sample.cpuMs)));
+    const peaks = targets.slice(1).map(({ samples }) => median(samples.map((sample) => sample.peakKib)));
     const own = [single, cluster];
     const compared = [...own.map((ms) => ms / anvil), ...baseline.map((ms, index) => own[index] / ms)];
+    compared.push(...peaks.slice(own.length).map((kib, index) => peaks[index] / kib));
     console.log(`| ${titleOf(workload, size)} | ${[anvil, ...own, ...compared].map(figure).join(' | ')} |`);
     rows.push(own);
   }

@@ -1,4 +1,4 @@
-// Measures the CPU time of a server. Linux only.
+// Measures the CPU time and the memory of a server. Linux only.
 
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -20,6 +20,11 @@ export async function usage(pid, work) {
   // The sum over the threads misses those that have ended meanwhile. The process's two counters are each up to a tick off.
   const cpuMs = Math.max(threadsCpuMs(pid, threads) - exact, processCpuMs(pid) - coarse - 2 * TICK_MS);
   return { cpuMs, wallMs: performance.now() - start };
+}
+
+/** Returns the most memory that a process has had resident. */
+export function peakKib(/** @type {number} */ pid) {
+  return Number(/^VmHWM:\s*(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]);
 }
 
 /** Waits until the server has written its archive, which Praline does once a second. */
