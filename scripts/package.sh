@@ -11,9 +11,9 @@
 # SYSTEM is Node's name, such as linux-x64. PRALINE_BUILT names a directory with `praline` and `simulator`, such as target/debug,
 # to take instead of a build. PRALINE_PROFILE replaces the profile `dist`, and PRALINE_EMBED_TAB a build of the node for tabs.
 #
-# PRALINE_PGO=auto optimizes `dist` with the profile of a training run if this machine can make one,
-# and PRALINE_PGO=required fails if it cannot. The training needs `llvm-profdata` from
-# `rustup component add llvm-tools`, or its path in LLVM_PROFDATA.
+# `dist` is optimized with the profile of a training run, if this machine can make one. That needs
+# `llvm-profdata` from `rustup component add llvm-tools`, or its path in LLVM_PROFDATA.
+# PRALINE_PGO=required fails without a profile, and PRALINE_PGO=off skips the training.
 #
 # Needs Rust, Node, Perl, and Python with pip and venv. Nothing is published.
 set -euo pipefail
@@ -32,7 +32,7 @@ built=${PRALINE_BUILT:+$(cd "$PRALINE_BUILT" && pwd)}
 cd "$(dirname "$0")/.."
 target_dir=$(mkdir -p "${CARGO_TARGET_DIR:-target}" && cd "$_" && pwd)
 
-pgo=${PRALINE_PGO:-off}
+pgo=${PRALINE_PGO:-auto}
 if [[ ! $pgo =~ ^(auto|off|required)$ ]]; then
     echo "PRALINE_PGO is \`$pgo\`, and must be auto, off or required" >&2
     exit 2

@@ -123,7 +123,7 @@ step fuzz                    soak    alone           5400 '+rust'               
 step js-tracer-tests         soak    alone           1200 '+rust'                           as_one_test test_js_tracers
 step tools                   soak    alone           1200 'build +python'                   as_one_test scripts/test_tools.sh
 step install                 soak    alone           3000 '+rust +python'                   as_one_test scripts/test_install.sh
-step packages                soak    alone           5000 "clients-install browser proxy +rust +python" test_packages
+step packages                soak    alone           6000 "clients-install browser proxy +rust +python" test_packages
 
 # Prints what this machine lacks of the optional tool $1.
 lacks() {
@@ -151,7 +151,7 @@ build_last_release() { [[ -n "${PRALINE_OLD:-}" ]] || scripts/old.sh --last >"$l
 
 # PRALINE_PACKAGES names a directory that scripts/package.sh has filled, to take instead of a build.
 test_packages() {
-    [[ -n ${PRALINE_PACKAGES:-} ]] || scripts/package.sh "$log/packages" || return
+    [[ -n ${PRALINE_PACKAGES:-} ]] || PRALINE_PGO=required scripts/package.sh "$log/packages" || return
     PRALINE_PACKAGES=${PRALINE_PACKAGES:-$log/packages} test_folder tests/packages
 }
 

@@ -41,7 +41,7 @@ jobs:
         with:
           go-version: "1.26"
           cache-dependency-path: tests/go/go.sum
-      - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+      - run: rustup toolchain install 1.95 --profile minimal --component llvm-tools && rustup default 1.95
       - uses: taiki-e/install-action@v2
         with:
           tool: cargo-deny@0.19.0,cargo-nextest
