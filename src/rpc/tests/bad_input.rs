@@ -366,7 +366,7 @@ fn noise(time: Duration, seed: u64) -> u64 {
     let (mut calls, mut slowest) = (0, (Duration::ZERO, ""));
 
     while begin.elapsed() < time {
-        // A chain's tasks must end before its simulated log does, so each chain has its own runtime.
+        // A chain's tasks must end before its simulated log, so each chain has its own runtime.
         let mut builder = tokio::runtime::Builder::new_current_thread();
         let runtime = builder.enable_all().build().unwrap();
         let server = runtime.block_on(async { Server::new() });
