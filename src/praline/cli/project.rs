@@ -1,6 +1,9 @@
 //! Completes a node's contracts and networks by the project in which it starts.
 
-use super::{CliError, flags::endpoints};
+use super::{
+    CliError,
+    flags::{endpoints, env_file::EnvNeed},
+};
 use crate::config::{Config, Settings, chains::Network};
 use praline_chain::catalogue::check_name;
 use praline_solidity::{project_around, projects_below};
@@ -45,9 +48,14 @@ fn add_networks(config: &mut Config) -> Result<(), CliError> {
         .configured
         .values()
         .filter_map(|chain| chain.recipe.network.as_ref());
-    let is_needed = forked.any(|name| !chains.networks.contains_key(name));
-    let all = match endpoints::all() {
-        Err(error) if is_needed => {
+    let need = if forked.any(|name| !chains.networks.contains_key(name)) {
+        EnvNeed::Required
+    } else {
+        EnvNeed::Optional
+    };
+
+    let all = match endpoints::all(need) {
+        Err(error) if need == EnvNeed::Required => {
             return Err(CliError::Flag {
                 flag: "--chains",
                 reason: error.to_string(),

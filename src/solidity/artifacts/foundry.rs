@@ -59,10 +59,12 @@ impl FoundryConfig {
         Self::read_with(&project.join(CONFIG), project, read_regular_file)
     }
 
-    fn read_with(
+    /// Reads a config, and leaves it to `read_env` how long to wait for `.env`.
+    #[doc(hidden)]
+    pub fn read_with(
         path: &Path,
         project: &Path,
-        read_env: fn(&Path) -> io::Result<Vec<u8>>,
+        read_env: impl FnOnce(&Path) -> io::Result<Vec<u8>>,
     ) -> Option<Self> {
         if !path.is_file() {
             return None;

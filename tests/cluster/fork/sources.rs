@@ -82,6 +82,46 @@ async fn a_variable_overrides_the_endpoints_of_the_file() {
     );
 }
 
+/// Makes a Foundry project whose network `live` takes its URL from a pipe, and returns that pipe.
+#[cfg(unix)]
+fn project_with_piped_env(dir: &std::path::Path) -> std::path::PathBuf {
+    let config = "[rpc_endpoints]\nlive = '${LIVE}'";
+    fs::write(dir.join("foundry.toml"), config).unwrap();
+
+    let pipe = dir.join(".env");
+    let mkfifo = std::process::Command::new("mkfifo").arg(&pipe).status();
+    assert!(mkfifo.unwrap().success());
+    pipe
+}
+
+#[cfg(unix)]
+#[tokio::test]
+async fn a_node_that_forks_nothing_starts_without_a_silent_pipe() {
+    let dir = tempfile::tempdir().unwrap();
+    project_with_piped_env(dir.path());
+
+    let (node, _) = program(dir.path(), "1", &["--ephemeral"]).await;
+    let warnings = node.kill().await.stderr;
+    assert!(warnings.contains("waiting for the pipe"), "{warnings}");
+    assert!(warnings.contains("starting without"), "{warnings}");
+}
+
+#[cfg(unix)]
+#[tokio::test]
+async fn a_pipe_that_delivers_once_serves_the_fork_and_the_named_chains() {
+    let dir = tempfile::tempdir().unwrap();
+    let (_network, port) = start_upstream(dir.path()).await;
+    let pipe = project_with_piped_env(dir.path());
+    std::thread::spawn(move || fs::write(pipe, format!("LIVE=127.0.0.1:{port}")).unwrap());
+
+    let flags = ["--ephemeral", "--fork-url=live", "--chains=live"];
+    let (_fork, port) = program(dir.path(), "1", &flags).await;
+    assert_eq!(
+        Chain::at(port).await.slot(CONTRACTS[0], "0x1").await,
+        word(1001)
+    );
+}
+
 #[tokio::test]
 async fn a_provider_that_fails_loses_its_first_place_until_it_is_back() {
     let dir = tempfile::tempdir().unwrap();

@@ -1,5 +1,6 @@
 //! Finds the URLs of networks by their names in `[rpc_endpoints]` of `foundry.toml`.
 
+use super::env_file::{self, EnvNeed};
 use praline_solidity::FoundryConfig;
 use praline_upstream::UpstreamUrl;
 use std::{collections::BTreeMap, env, path::Path};
@@ -25,17 +26,23 @@ pub(in crate::cli) enum EndpointError {
 }
 
 /// Returns the config of the project around the working directory, and the user's own.
-fn configs() -> Result<Vec<FoundryConfig>, EndpointError> {
+fn configs(need: EnvNeed) -> Result<Vec<FoundryConfig>, EndpointError> {
+    let read = |path: &Path, project: &Path| {
+        FoundryConfig::read_with(path, project, |env_path| env_file::read(env_path, need))
+    };
+
     let dir = env::current_dir().unwrap_or_default();
     let project = match env::var_os("FOUNDRY_CONFIG") {
-        Some(path) => FoundryConfig::read_file(Path::new(&path), &dir),
-        None => dir.ancestors().find_map(FoundryConfig::read),
+        Some(path) => read(Path::new(&path), &dir),
+        None => dir
+            .ancestors()
+            .find_map(|dir| read(&dir.join("foundry.toml"), dir)),
     };
     let home = env::home_dir().map(|home| home.join(".foundry"));
     // Its variables are in the `.env` of the working directory, or else in that beside it.
-    let global = home.iter().flat_map(|home| {
-        [&dir, home].map(|dir| FoundryConfig::read_file(&home.join("foundry.toml"), dir))
-    });
+    let global = home
+        .iter()
+        .flat_map(|home| [&dir, home].map(|dir| read(&home.join("foundry.toml"), dir)));
     let configs: Vec<_> = project.into_iter().chain(global.flatten()).collect();
     match configs.iter().find_map(FoundryConfig::problem) {
         Some(problem) => Err(EndpointError::Unreadable(problem.to_owned())),
@@ -75,8 +82,8 @@ fn with_values(name: &str, url: &str, configs: &[FoundryConfig]) -> Result<Strin
 type Urls = Result<Vec<String>, EndpointError>;
 
 /// Returns the URLs of all networks.
-pub(in crate::cli) fn all() -> Result<BTreeMap<String, Urls>, EndpointError> {
-    let configs = configs()?;
+pub(in crate::cli) fn all(need: EnvNeed) -> Result<BTreeMap<String, Urls>, EndpointError> {
+    let configs = configs(need)?;
     let named = configs.iter().rev().flat_map(FoundryConfig::endpoints);
     Ok(named
         .map(|(name, urls)| {
@@ -96,7 +103,7 @@ pub(super) fn resolve(text: &str) -> Result<String, EndpointError> {
     if text.split(',').all(|part| part.contains("://")) {
         return Ok(text);
     }
-    let configs = configs()?;
+    let configs = configs(EnvNeed::Required)?;
     let mut urls = Vec::new();
     for part in text.split(',') {
         let (name, block) = UpstreamUrl::split_block(part);

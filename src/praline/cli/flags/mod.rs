@@ -8,6 +8,7 @@
 
 mod chain;
 pub(super) mod endpoints;
+pub(super) mod env_file;
 mod member;
 mod proof;
 mod settings;
