@@ -60,7 +60,8 @@ fn read_pipe(path: &Path, need: EnvNeed) -> Vec<u8> {
     };
     content.unwrap_or_else(|| {
         warn(&format!(
-            "starting without `{path}`, so chains cannot fork the networks that need its variables"
+            "starting without `{path}`; to fork a network that needs its variables, \
+             restart Praline once the pipe delivers"
         ));
         Vec::new()
     })
