@@ -207,7 +207,7 @@ impl Chains {
         // A client may have passed a URL with a key.
         let named = check_name(name).map_or("of that name".to_owned(), |()| format!("`{name}`"));
         Err(ChainError::Refused(format!(
-            "this node has no network {named}; add it with `--networks NAME=URL`, under `[networks]` in the config, or in `foundry.toml`. Known networks: {known}"
+            "this node has no network {named}; add it with `--networks NAME=URL`, under `[networks]` in the config, or in `foundry.toml`. A URL there counts only if its variables are set when the node starts. Known networks: {known}"
         )))
     }
 
