@@ -5,6 +5,11 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
+# cargo and pip build clones of the last commit. With this checkout's wrapper (see cache.sh), cargo
+# would later take their crates for those of the checkout, and ignore its uncommitted changes.
+RUSTC_WORKSPACE_WRAPPER=$(command -v env)
+export RUSTC_WORKSPACE_WRAPPER
+
 root=$(mktemp -d)
 trap 'rm -rf "$root"' EXIT
 cargo install --locked --git "file://$PWD" --rev "$(git rev-parse HEAD)" --root "$root" "$@" praline
