@@ -212,23 +212,35 @@ impl Chains {
         // Earlier reads may have filled its caches.
         chain.measure();
         self.set.trim(None);
+        self.report_use(&chain, &listing);
         // Without a leader the request itself fails, unless it is a local read, which must not wait.
         if !self.main.0.shared.is_cut_off() && self.main.0.log.view().leader.is_some() {
             self.store_use(number, &listing).await;
             self.adopt_policy(&chain).await;
-        }
-        if self.report_use(&chain, &listing)
-            && chain.replica()?.local().settings().interval_mining_ms > 0
-        {
-            // The leader mines the missed blocks before any write. Without a leader, the request itself reports that.
-            drop(
-                chain
-                    .replica()?
-                    .write_extension(Extension::Notice(Bytes::new()))
-                    .await,
-            );
+            self.await_missed_blocks(&chain, &listing).await;
         }
         Ok(chain)
+    }
+
+    /// Waits until the leader has mined the interval blocks that the chain missed while it slept.
+    async fn await_missed_blocks(&self, chain: &NamedChain, listing: &Listing) {
+        let now_ms = self.main.0.environment.monotonic_ms();
+        let is_recent = |at_ms| now_ms.saturating_sub(at_ms) < self.period_ms(listing);
+        let is_caught_up = chain.marks.caught_up_ms.lock().is_some_and(is_recent);
+        if is_caught_up || chain.shared.head().settings().interval_mining_ms == 0 {
+            return;
+        }
+        let Ok(replica) = chain.replica() else {
+            return;
+        };
+
+        // The leader mines the missed blocks before any write. If this write fails, the client's
+        // own request reports the reason.
+        let notice = Extension::Notice(Bytes::new());
+        drop(replica.write_extension(notice).await);
+
+        // The mark is set only now, so that requests which arrive meanwhile wait as well.
+        *chain.marks.caught_up_ms.lock() = Some(self.main.0.environment.monotonic_ms());
     }
 
     /// Gives a chain the cluster's accounts and settings, if they have changed or the chain comes from a backup.

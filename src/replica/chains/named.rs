@@ -50,6 +50,8 @@ pub(super) struct Marks {
     pub(super) is_used_here: AtomicBool,
     /// When the other members were last told of that, on the monotonic clock.
     pub(super) reported_ms: Mutex<Option<u64>>,
+    /// When a request last waited for the chain's missed blocks, on the monotonic clock.
+    pub(super) caught_up_ms: Mutex<Option<u64>>,
     /// The settings that it was last compared with.
     pub(super) checked: Mutex<Weak<InForce>>,
     /// The number of its [`HeldChain`]s.

@@ -104,7 +104,7 @@ impl Chains {
     }
 
     /// Returns the time between two reports of a chain's use, and between two looks at it.
-    fn period_ms(&self, listing: &Listing) -> u64 {
+    pub(super) fn period_ms(&self, listing: &Listing) -> u64 {
         (self
             .settings()
             .idle_ms
@@ -130,8 +130,8 @@ impl Chains {
         }
     }
 
-    /// Tells the other members that a chain is in use, unless they have just been told. Returns whether it did.
-    pub(super) fn report_use(&self, chain: &NamedChain, listing: &Listing) -> bool {
+    /// Tells the other members that a chain is in use, unless they have just been told.
+    pub(super) fn report_use(&self, chain: &NamedChain, listing: &Listing) {
         let Inner {
             log, environment, ..
         } = &*self.main.0;
@@ -141,7 +141,7 @@ impl Chains {
             if reported_ms.is_some_and(|reported_ms| {
                 now_ms.saturating_sub(reported_ms) < self.period_ms(listing)
             }) {
-                return false;
+                return;
             }
             *reported_ms = Some(now_ms);
         }
@@ -161,7 +161,6 @@ impl Chains {
                     .boxed(),
             );
         }
-        true
     }
 }
 

@@ -67,7 +67,7 @@ async fn fill(cluster: &Cluster, count: usize) -> Vec<Value> {
     filled.buffered(4).collect().await
 }
 
-async fn until_asleep(cluster: &Cluster) {
+pub(super) async fn until_asleep(cluster: &Cluster) {
     for node in cluster.running() {
         let is_asleep = async || {
             node.call_until_leader("chain_list", json!([]))

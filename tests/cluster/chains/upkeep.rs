@@ -1,7 +1,8 @@
 //! Tests the sleep, the size limit and the end of named chains.
 
-use super::{at, height, status};
+use super::{at, durability::until_asleep, height, status};
 use crate::harness::{Cluster, Options, eventually, network::FUNDED, quantity};
+use futures::future::join_all;
 use serde_json::{Value, json};
 use std::time::UNIX_EPOCH;
 
@@ -79,6 +80,30 @@ async fn an_unused_chain_sleeps_mines_what_it_has_missed_and_expires() {
         .await
     );
     assert_eq!(used.ask("evm_revert", json!([snapshot])).await, true);
+}
+
+#[tokio::test]
+async fn every_client_that_wakes_a_chain_sees_the_missed_blocks() {
+    let cluster = Cluster::start(&Options {
+        cluster: "chain_idle_seconds = 1",
+        ..Options::default()
+    })
+    .await;
+    let follower = &cluster.nodes[cluster.follower().await];
+    let options = json!([{"name": "timed", "blockTime": 0.1}]);
+    follower.ask("chain_create", options).await;
+    let mut clients = join_all((0..8).map(|_| at(follower.rpc, "/chain/timed"))).await;
+    assert!(eventually(async || height(&mut clients[0]).await > 0).await);
+
+    until_asleep(&cluster).await;
+    let listed = follower.ask("chain_list", json!([])).await;
+    let slept_at = u128::from(listed[0]["blockNumber"].as_u64().unwrap());
+
+    let heights = join_all(clients.iter_mut().map(height)).await;
+    assert!(
+        heights.iter().all(|height| *height > slept_at),
+        "{heights:?}, asleep at {slept_at}"
+    );
 }
 
 #[tokio::test]
