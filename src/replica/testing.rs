@@ -290,7 +290,6 @@ impl ReplicatedLog for FakeLog {
         _timeout: Duration,
     ) -> BoxFuture<'static, Result<Bytes, PeerFailure>> {
         let hub = self.hub();
-        // A member asks for pulses before the others have started.
         let replicas = hub
             .replicas
             .get()
@@ -320,7 +319,9 @@ impl ReplicatedLog for FakeLog {
     }
 
     fn reachable(&self, _member: MemberId) -> bool {
-        true
+        // Until all members have started, a request for a pulse fails and marks its member as down.
+        let hub = self.hub.upgrade();
+        hub.is_some_and(|hub| hub.replicas.get().is_some())
     }
 }
 
