@@ -21,10 +21,26 @@ pub(crate) const PATIENCE: Duration = Duration::from_mins(1);
 /// The most recorded output of one program, bytes; of more, the last part is kept.
 const KEPT_BYTES_MAX: usize = 32 << 20;
 
+/// The most lines of standard error that a failing test shows for one program.
+const SHOWN_LINES_MAX: usize = 60;
+
 #[derive(Debug, Default)]
 struct Output {
     stdout: String,
     stderr: String,
+}
+
+/// A failing test shows the end of each program's standard error, because a client only sees a
+/// closed connection when a node aborts.
+impl Drop for Output {
+    #[allow(clippy::print_stderr)] // the test runner captures this
+    fn drop(&mut self) {
+        if std::thread::panicking() && !self.stderr.is_empty() {
+            let lines: Vec<_> = self.stderr.lines().collect();
+            let last_lines = &lines[lines.len().saturating_sub(SHOWN_LINES_MAX)..];
+            eprintln!("--- a program's stderr:\n{}", last_lines.join("\n"));
+        }
+    }
 }
 
 /// A started program.
