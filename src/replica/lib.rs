@@ -29,6 +29,7 @@ pub mod log;
 mod members;
 mod message;
 pub mod observer;
+mod outcomes;
 mod pace;
 pub mod peers;
 mod policy;

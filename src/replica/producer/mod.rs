@@ -100,7 +100,7 @@ pub(super) fn start(
         environment: environment.clone(),
         shared,
         build_ms: config.timeout_ms / BUILD_SHARE,
-        outcome_ms: prune::OUTCOME_MS_MIN.max(config.timeout_ms.saturating_mul(2)),
+        outcome_ms: crate::outcomes::retention_ms(config.timeout_ms),
         limits: Arc::clone(&config.limits),
         tip: None,
         in_flight: FuturesUnordered::new(),

@@ -37,8 +37,6 @@ pub(super) struct LastCheck {
     waited: u64,
 }
 
-/// The shortest time for which a cluster keeps the outcome of a request. A proxy may repeat it at another member.
-pub(super) const OUTCOME_MS_MIN: u64 = 10_000;
 /// The default of `--prune-wait`.
 const WAIT_SECONDS: u64 = 86_400;
 

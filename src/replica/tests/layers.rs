@@ -13,6 +13,7 @@ const LAYERS: [&[&str]; 6] = [
         "environment",
         "log",
         "message",
+        "outcomes",
         "upstream",
     ],
     // The cluster, without any chain.
