@@ -9,7 +9,8 @@ import textwrap
 from itertools import groupby
 from pathlib import Path
 
-from rust import Group, Item, attributes, is_group, read_crate, split, text
+from record import read_record, recorded_paths
+from rust import Group, attributes, is_group, read_crate, split, text
 
 HERE = Path(__file__).resolve().parent
 # The members in the order of their dependencies, by their directories below `src`.
@@ -23,6 +24,10 @@ MEMBERS |= {"simulator": "simulator", "praline": "praline"}
 ARGUMENTS = {"RT": "praline_net::Tokio"}
 
 crates = {}
+# What earlier releases have frozen. A hidden item is recorded only if its whole path is among these.
+RECORDED = read_record(HERE)
+# The items that have at least one path on which nothing is hidden.
+documented = set()
 
 
 def lookup(module, name, seen=()):
@@ -47,19 +52,28 @@ def resolve(module, path, seen=()):
     return found
 
 
-def exports(module, path, gate=()):
-    """Yields the module's path, the gate, the name and the definition of each public path below a module."""
+def is_hidden(attribute_text: str) -> bool:
+    return "doc(hidden)" in attribute_text
+
+
+def exports(module, path, gate=(), is_in_hidden=False):
+    """Yields the module's path, the gate, the name and the definition of each frozen path below a module."""
     modules, names = [], {}
     for item in module.children:
         if item.is_public and item.kind != "impl":
             for target in resolve(module, item.tokens, (item,)) if item.kind == "use" else [item]:
+                hides = is_in_hidden or any(is_hidden(getattr(part, "attributes", "")) for part in (item, target))
                 if not isinstance(target, str) and target.kind == "mod":
-                    modules += [(item, target)] * target.is_public
+                    modules += [(item, target, hides)] * target.is_public
+                elif hides and f"{path}::{item.name}" not in RECORDED:
+                    continue
                 elif item.name not in names or not item.gate:
                     names[item.name] = (path, gate or item.gate, item.name, target)
+                    if not hides:
+                        documented.add(target)
     yield from sorted(names.values(), key=lambda export: export[1:3])
-    for item, target in sorted(modules, key=lambda pair: pair[0].name):
-        yield from exports(target, f"{path}::{item.name}", gate or item.gate)
+    for item, target, hides in sorted(modules, key=lambda found: found[0].name):
+        yield from exports(target, f"{path}::{item.name}", gate or item.gate, hides)
 
 
 def descendants(module):
@@ -79,16 +93,17 @@ def type_of(item, name):
     return f"{name}<{', '.join(arguments)}>"
 
 
-def pattern(body, attribute_text, is_struct):
-    """Returns the pattern of all fields that other crates see; None for a struct without any."""
-    fields = [attributes(part)[1] for part in split(body)]
-    visible = [not is_struct or (part[0] == "pub" and not is_group(part[1], "(")) for part in fields]
-    if is_struct and not any(visible):
-        return None
+def pattern(body, attribute_text, is_struct, is_frozen=lambda *_: True):
+    """Returns the pattern of all frozen fields that other crates see; None for a struct without any."""
+    fields = [attributes(part) for part in split(body)]
+    visible = [field for field in fields if not is_struct or (field[1][0] == "pub" and not is_group(field[1][1], "("))]
     if body.opener == "(":
-        return f"({', '.join('_' for _ in fields)})" if all(visible) else None
-    names = [part[part.index(":") - 1] for part, is_visible in zip(fields, visible) if is_visible]
-    return f" {{ {', '.join(names + ['..'] * (not all(visible) or 'non_exhaustive' in attribute_text))} }}"
+        return f"({', '.join('_' for _ in fields)})" if visible == fields else None
+    named = [(tokens[tokens.index(":") - 1], field_attributes) for field_attributes, tokens in visible]
+    names = [name for name, field_attributes in named if is_frozen(name, field_attributes)]
+    if is_struct and not names:
+        return None
+    return f" {{ {', '.join(names + ['..'] * (len(names) < len(fields) or 'non_exhaustive' in attribute_text))} }}"
 
 
 def qualified(tokens, module, paths):
@@ -107,14 +122,21 @@ def qualified(tokens, module, paths):
 
 def shapes(item, name, paths, methods):
     """Yields the statements that compile only while a type or a trait keeps its shape."""
+
+    def is_frozen(member: str, attribute_text: str) -> bool:
+        return (item in documented and not is_hidden(attribute_text)) or f"{paths[item]}::{member}" in RECORDED
+
     body = next((token for token in reversed(item.tokens) if isinstance(token, Group)), None)
-    if item.kind == "struct" and body and (fields := pattern(body, item.attributes, True)):
+    if item.kind == "struct" and body and (fields := pattern(body, item.attributes, True, is_frozen)):
         yield f"fields!({type_of(item, name)}: {fields.strip()});"
     if item.kind == "enum":
-        variants = []
-        for attribute_text, (variant, *rest) in map(attributes, split(body)):
-            variants.append(variant + (pattern(rest[0], attribute_text, False) if rest and rest[0] != "=" else ""))
-        yield f"variants!({type_of(item, name)}: {', '.join(variants)}{'; _' * ('non_exhaustive' in item.attributes)});"
+        variants = [
+            variant + (pattern(rest[0], attribute_text, False) if rest and rest[0] != "=" else "")
+            for attribute_text, (variant, *rest) in map(attributes, split(body))
+            if is_frozen(variant, attribute_text)
+        ]
+        is_open = "non_exhaustive" in item.attributes or len(variants) < len(split(body))
+        yield f"variants!({type_of(item, name)}: {', '.join(variants)}{'; _' * is_open});"
     members = methods.get(item, [])
     if item.kind == "trait":
         required = [child for child in item.children if child.kind == "type" or is_declaration(child)]
@@ -125,6 +147,7 @@ def shapes(item, name, paths, methods):
             ending = " { loop {} }" if child.kind == "fn" else f" = Base::{child.name};"
             yield f"    {'async ' * child.attributes.endswith('async')}{child.kind} {child.name}{signature}{ending}"
         yield "}"
+    members = [member for member in members if is_frozen(member.name, member.attributes)]
     # The arguments of a generic function cannot be inferred without a call.
     plain = [member.name for member in members if member.tokens[0] != "<" and "impl" not in text(member.tokens[:1])]
     if plain:
@@ -181,29 +204,25 @@ def read_release(commit):
                 crates[name] = read_crate(name, path, macros)
 
 
-def omit_hidden(scope: Item, released_names: set[str]) -> None:
-    """Makes the hidden items below a scope private, unless an earlier release has offered them."""
-    for item in scope.children:
-        if "doc(hidden)" in item.attributes and item.name not in released_names:
-            item.is_public = False
-        omit_hidden(item, released_names)
-
-
 def main(commit):
     read_release(commit)
-    released_names = {name for path in HERE.glob("*.rs") for name in re.findall(r"\w+", path.read_text())}
-    for crate in crates.values():
-        omit_hidden(crate, released_names)
     paths, methods = {}, inherent_items()
     for crate in (crate for name, crate in crates.items() if name not in PARTS.values()):
         for path, _, name, item in exports(crate, crate.name):
             if not isinstance(item, str) and (item.root is crate or item.root.name in PARTS.values()):
                 paths.setdefault(item, f"{path}::{name}")
+
+    tests = {}
     for member, name in MEMBERS.items():
         if name in crates:
             lines = [f"// The public paths and shapes of `{name}` at {commit}. Written by generate.py.", ""]
             lines += map(wrapped, test_of(crates[name], paths, methods))
-            (HERE / f"{member}.rs").write_text("\n".join(lines) + "\n")
+            tests[HERE / f"{member}.rs"] = "\n".join(lines) + "\n"
+
+    if lost := RECORDED.difference(*map(recorded_paths, tests.values())):
+        sys.exit(f"The record would lose these paths, so nothing was written: {', '.join(sorted(lost))}")
+    for path, source in tests.items():
+        path.write_text(source)
 
 
 if __name__ == "__main__":
