@@ -1,4 +1,4 @@
-// The public paths and shapes of `praline_net` at 1f354880. Written by generate.py.
+// The public paths and shapes of `praline_net` at 04101697. Written by generate.py.
 
 const _: () = {
     use praline_net::{Circuits, Connector, Executor, FileSpool, Listener, LocalPeers, MESSAGE_LIMIT_BYTES, Net,

@@ -1,4 +1,4 @@
-// The public paths and shapes of `praline` at 1f354880. Written by generate.py.
+// The public paths and shapes of `praline` at 04101697. Written by generate.py.
 
 const _: () = {
     use praline::{Branch, Builder, Cluster, DevAccount, Error, Node, jsonrpsee};

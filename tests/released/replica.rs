@@ -1,4 +1,4 @@
-// The public paths and shapes of `praline_replica` at 1f354880. Written by generate.py.
+// The public paths and shapes of `praline_replica` at 04101697. Written by generate.py.
 
 const _: () = {
     use praline_replica::{Applier, CertificateError, EventHook, EventSink, MINE_COUNT_MAX, MembersChange, Prepared,

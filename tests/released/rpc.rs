@@ -1,4 +1,4 @@
-// The public paths and shapes of `praline_rpc` at 1f354880. Written by generate.py.
+// The public paths and shapes of `praline_rpc` at 04101697. Written by generate.py.
 
 const _: () = {
     use praline_rpc::{Allowed, Anonymous, CallGas, ClusterIdentity, ContractNames, DiskUsage, EmbeddedRpc, ErrorProfile,

@@ -1,4 +1,4 @@
-// The public paths and shapes of `simulator` at 1f354880. Written by generate.py.
+// The public paths and shapes of `simulator` at 04101697. Written by generate.py.
 
 const _: () = {
     use simulator::{Condition, Conditions, ManualFault, Report, STEPS, Settings, Simulation, parse_steps, run, shrink};

@@ -1,4 +1,4 @@
-// The public paths and shapes of `praline_solidity` at 1f354880. Written by generate.py.
+// The public paths and shapes of `praline_solidity` at 04101697. Written by generate.py.
 
 const _: () = {
     use praline_solidity::{Accounts, Argument, Artifact, ArtifactError, Artifacts, BranchCoverage, Bundle, Cause,
@@ -24,7 +24,7 @@ const _: () = {
     items!(Bundle: SOURCES_BYTES_MAX add_source sources);
     variants!(Cause: Reason(_), Panic(_), CustomError { name, arguments }, UnknownError(_), NoReason,
         UnknownSelector(_), NotPayable { value, is_fallback }, InvalidArguments, NoCode(_), InvalidReturnData { address,
-        has_code, bytes }, OutOfGas, CodeTooLarge, Halt(_); _);
+        has_code, bytes }, OutOfGas, CodeTooLarge, Halt(_), FailedItems; _);
     items!(Cause: of_revert of_halt kind hardhat_message);
     fields!(Compiled: { name, source, .. });
     items!(Compiled: abi_json has_code creation_bytes is_of_vyper bundle storage_layout source_texts);

@@ -1,4 +1,4 @@
-// The public paths and shapes of `praline_types` at 1f354880. Written by generate.py.
+// The public paths and shapes of `praline_types` at 04101697. Written by generate.py.
 
 const _: () = {
     use praline_types::{ByteBudget, LogIndex, LogPosition, Member, MemberId, MemberStatus, Payload, PublicKey,
