@@ -1,13 +1,13 @@
 //! Prints requests, transactions and blocks while nodes run, with anvil's texts.
 //!
 //! anvil's lines stay together and unchanged, because tools parse them. What a transaction did stands before them.
-//! On a terminal, a failure begins with its cause instead.
+//! On a terminal, a failure begins with its cause instead, and the compact style has shorter lines.
 
 use super::{
+    blocks::BlockText,
     clean::quoted,
     printer::{Format, Printer},
     style::{Mark, Style},
-    time::rfc_2822,
 };
 use futures::future::BoxFuture;
 use praline_chain::block::BlockRecord;
@@ -67,7 +67,7 @@ impl<'a> Origin<'a> {
     }
 
     /// Returns what precedes a line of a branch.
-    fn mark(self) -> String {
+    pub(super) fn mark(self) -> String {
         (self.branch).map_or_else(String::new, |name| format!("[{name}] "))
     }
 
@@ -139,14 +139,23 @@ impl Printer {
     pub fn request_of(&self, origin: Origin<'_>, method: &str) {
         match (self.format(), origin.node) {
             (Format::Text, Some(node)) => {
-                self.request_line(format!("{node} {}{method}", origin.mark()));
+                self.request_line(format!("{node} {}", origin.mark()), method);
             }
-            (Format::Text, None) => self.request_line(origin.mark() + method),
+            (Format::Text, None) => self.request_line(origin.mark(), method),
             (Format::Json, node) => {
                 let event = json!({ "event": "request", "node": node, "method": method });
                 self.json(&origin.event(event));
             }
             (Format::Quiet, _) => {}
+        }
+    }
+
+    pub fn forwarded_of(&self, origin: Origin<'_>, leader: &str) {
+        if self.format() == Format::Text {
+            self.request_of(origin, &format!("forwarded a write to {leader} (leader)"));
+        } else {
+            let event = json!({ "event": "forwarded", "node": origin.node, "leader": leader });
+            self.json(&origin.event(event));
         }
     }
 
@@ -181,10 +190,9 @@ impl Printer {
                 let unlinked = failure.split("#/failure/").next().unwrap_or_default();
                 let key = format!("{mark}{call}{unlinked}");
                 let request = style.mark(Mark::Faint, format!("in {method}"));
-                let text = format!(
-                    "\n{}    {request} {call}\n",
-                    failure_lines(&mark, &failure, style)
-                );
+                let gap = if style.is_compact() { "" } else { "\n" };
+                let lines = failure_lines(&mark, &failure, style);
+                let text = format!("{gap}{lines}    {request} {call}{gap}");
                 self.failure(
                     text,
                     link.into_iter().chain([key]).collect(),
@@ -252,10 +260,28 @@ impl Printer {
     }
 
     pub fn block_of(&self, origin: Origin<'_>, block: &BlockRecord, reports: &[TransactionReport]) {
+        self.mined_block_of(origin, block, reports, None);
+    }
+
+    pub fn mined_block_of(
+        &self,
+        origin: Origin<'_>,
+        block: &BlockRecord,
+        reports: &[TransactionReport],
+        leader: Option<&str>,
+    ) {
         let hashes = || block.transactions.iter().map(|mined| mined.hash());
         match self.format() {
             Format::Text => {
-                let text = block_text(origin, block, reports, self.style());
+                let style = self.style();
+                let text = BlockText {
+                    origin,
+                    block,
+                    reports,
+                    leader,
+                    style,
+                }
+                .render();
                 if reports
                     .iter()
                     .all(|report| report.console.is_empty() && report.reason.is_none())
@@ -271,6 +297,7 @@ impl Printer {
                 "number": block.header.number,
                 "hash": block.hash,
                 "timestamp": block.header.timestamp,
+                "leader": leader,
                 "transactions": hashes().collect::<Vec<_>>(),
                 "calls": reports.iter().map(|report| &report.headline).collect::<Vec<_>>(),
                 "failures": hashes()
@@ -290,6 +317,9 @@ impl Printer {
         };
         let (first, last, mark) = (first.header.number, last.header.number, origin.mark());
         match self.format() {
+            Format::Text if self.style().is_compact() => {
+                self.routine(format!("{mark}Blocks removed: {first} to {last}"));
+            }
             Format::Text => {
                 self.routine(format!("\n    {mark}Blocks removed: {first} to {last}\n"));
             }
@@ -302,7 +332,7 @@ impl Printer {
     }
 }
 
-fn console_line(line: &str) -> Cow<'_, str> {
+pub(super) fn console_line(line: &str) -> Cow<'_, str> {
     // Harnesses would parse a contract's `Listening on` line as the node's address.
     if line.starts_with("Listening on") {
         return Cow::Owned(format!(" {}", quoted(line)));
@@ -317,7 +347,7 @@ const BODY_MAX: usize = 10_000;
 const PARAMS_SHOWN_MAX: usize = 72;
 
 /// Formats a cause and its frames for a terminal. Frames of libraries are faint.
-fn failure_lines(mark: &str, failure: &str, style: Style) -> String {
+pub(super) fn failure_lines(mark: &str, failure: &str, style: Style) -> String {
     let mut lines = failure.lines();
     let cause = lines.next().unwrap_or_default();
     let mut out = format!(
@@ -352,64 +382,4 @@ fn cut(text: &str) -> Cow<'_, str> {
         Some((end, _)) => Cow::Owned(format!("{}…", &text[..end])),
         None => Cow::Borrowed(text),
     }
-}
-
-/// Formats transactions, then their block. A branch's block has one line, which no tool takes for the main chain's.
-fn block_text(
-    origin: Origin<'_>,
-    block: &BlockRecord,
-    reports: &[TransactionReport],
-    style: Style,
-) -> String {
-    let (mut out, mark, unknown) = (String::new(), origin.mark(), TransactionReport::default());
-    // In a pipe, a line of `console.log` is a whole line, as with anvil.
-    let indent = if style.is_watched() { "      " } else { "" };
-    let faint = |lines: String| style.mark(Mark::Faint, lines) + "\n";
-    let mined = block.transactions.iter().zip(&block.receipts);
-    for (index, (transaction, receipt)) in mined.enumerate() {
-        let report = reports.get(index).unwrap_or(&unknown);
-        let failure =
-            (!receipt.receipt.status()).then(|| match (&report.failure, &report.reason) {
-                (Some(failure), _) => Some(failure.clone()),
-                (_, reason) => Some(format!("reverted with: {}", quoted(reason.as_ref()?))),
-            });
-        out.push('\n');
-        if let (Some(failure), true) = (&failure, style.is_watched()) {
-            out += &failure_lines(&mark, failure.as_deref().unwrap_or("failed"), style);
-        }
-        if !report.headline.is_empty() {
-            let _ = writeln!(
-                out,
-                "    {mark}{}",
-                style.mark(Mark::Strong, quoted(&report.headline))
-            );
-        }
-        for line in &report.console {
-            let _ = writeln!(out, "{indent}{}", console_line(line));
-        }
-        out += &faint(format!("    Transaction: {}", transaction.hash()));
-        if let Some(address) = receipt.contract_address {
-            let _ = writeln!(out, "    Contract created: {address}");
-        }
-        out += &faint(format!("    Gas used: {}", receipt.gas_used));
-        if let (Some(failure), false) = (failure, style.is_watched()) {
-            let line = failure.map_or_else(
-                || "Status: failed".to_owned(),
-                |text| format!("Error: {text}"),
-            );
-            let _ = writeln!(out, "    {line}");
-        }
-        if let Some(items) = report.failure.as_ref().filter(|_| receipt.receipt.status()) {
-            out += &failure_lines(&mark, items, style);
-        }
-    }
-    let (number, hash) = (block.header.number, block.hash);
-    out.push('\n');
-    if origin.branch.is_some() {
-        return out + &faint(format!("    {mark}Block {number}: {hash}"));
-    }
-    let time = rfc_2822(block.header.timestamp);
-    out + &faint(format!(
-        "    Block Number: {number}\n    Block Hash: {hash}\n    Block Time: \"{time}\""
-    ))
 }

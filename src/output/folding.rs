@@ -1,7 +1,9 @@
-//! Folds repeated requests into one line on a terminal.
+//! Folds requests into few lines on a terminal.
 //!
-//! The first request of each name has its own line. Repetitions are counted in a line that stays open, and is written
-//! again from its beginning. The cursor never moves up, so the output of other programs is not erased.
+//! Requests are counted in a line that stays open, and is written again from its beginning. The
+//! cursor never moves up, so the output of other programs is not erased. A repeated request never
+//! begins a line, so a page that polls does not scroll the screen. Unless the style is compact, the
+//! first request of each name has a line of its own, as with anvil.
 
 use super::style::{Mark, Style};
 use std::{
@@ -14,6 +16,7 @@ use std::{
 const LINE_ANEW: &str = "\r\u{1b}[2K";
 /// The limit on the open line, characters. A line that wraps cannot be written again.
 const WIDTH_MAX: usize = 79;
+const SEPARATOR: &str = ", ";
 /// The limit on the different lines that are compared.
 const NAMES_MAX: usize = 64;
 
@@ -38,36 +41,58 @@ impl RecentFailures {
     }
 }
 
+/// A request in the open line.
+#[derive(Debug)]
+struct Counted {
+    line: String,
+    /// The length of the line's beginning, which names the node and the chain.
+    origin_bytes: usize,
+    count: u64,
+}
+
 /// The requests since the last other output.
 #[derive(Debug, Default)]
 pub(super) struct Folding {
-    /// Each line with its repetitions in the open line.
-    seen: Vec<(String, u64)>,
+    seen: Vec<String>,
+    open_line: Vec<Counted>,
     style: Style,
 }
 
 impl Folding {
     pub(super) fn new(style: Style) -> Self {
         Self {
-            seen: Vec::new(),
             style,
+            ..Self::default()
         }
     }
 
-    /// Appends the line of a request, or counts it.
-    pub(super) fn request(&mut self, line: &str, out: &mut Vec<u8>) {
-        if let Some((_, count)) = self.seen.iter_mut().find(|(seen, _)| seen == line) {
-            *count += 1;
-            out.extend_from_slice(LINE_ANEW.as_bytes());
-            out.extend_from_slice(self.style.mark(Mark::Faint, self.summary()).as_bytes());
-            return;
+    /// Shows a request, whose line begins with `origin_bytes` that name the node and the chain.
+    pub(super) fn request(&mut self, line: &str, origin_bytes: usize, out: &mut Vec<u8>) {
+        if !self.seen.iter().any(|seen| seen == line) {
+            if self.seen.len() < NAMES_MAX {
+                self.seen.push(line.to_owned());
+            }
+
+            let width = self.summary().chars().count() + line.chars().count() + SEPARATOR.len();
+            if !self.style.is_compact() || width > WIDTH_MAX {
+                self.close_line(out);
+            }
+            if !self.style.is_compact() {
+                out.extend_from_slice(self.style.mark(Mark::Faint, line).as_bytes());
+                return out.push(b'\n');
+            }
         }
-        self.close_line(out);
-        if self.seen.len() < NAMES_MAX {
-            self.seen.push((line.to_owned(), 0));
+
+        match self.open_line.iter_mut().find(|open| open.line == line) {
+            Some(open) => open.count += 1,
+            None => self.open_line.push(Counted {
+                line: line.to_owned(),
+                origin_bytes,
+                count: 1,
+            }),
         }
-        out.extend_from_slice(self.style.mark(Mark::Faint, line).as_bytes());
-        out.push(b'\n');
+        out.extend_from_slice(LINE_ANEW.as_bytes());
+        out.extend_from_slice(self.style.mark(Mark::Faint, self.summary()).as_bytes());
     }
 
     /// Prepares for other output.
@@ -77,20 +102,33 @@ impl Folding {
     }
 
     fn close_line(&mut self, out: &mut Vec<u8>) {
-        let counts = self.seen.iter_mut().map(|(_, count)| std::mem::take(count));
-        if counts.sum::<u64>() > 0 {
+        if !self.open_line.is_empty() {
+            self.open_line.clear();
             out.push(b'\n');
         }
     }
 
     fn summary(&self) -> String {
-        let mut text = String::from("again:");
-        for (line, count) in self.seen.iter().filter(|(_, count)| *count > 0) {
-            let _ = write!(text, " {line} ×{count},");
+        let is_compact = self.style.is_compact();
+        let mut text = String::from(if is_compact { "" } else { "again: " });
+        let mut last_origin = None;
+        for open in &self.open_line {
+            let parts = open.line.split_at_checked(open.origin_bytes);
+            let (origin, method) = parts.unwrap_or(("", &open.line));
+            if last_origin.is_some() {
+                text.push_str(SEPARATOR);
+            }
+            if last_origin.replace(origin) != Some(origin) || !is_compact {
+                text.push_str(origin);
+            }
+            text.push_str(method);
+            if open.count > 1 || !is_compact {
+                let _ = write!(text, " ×{}", open.count);
+            }
         }
-        text.pop();
-        if let Some((end, _)) = text.char_indices().nth(WIDTH_MAX - 1) {
-            text.replace_range(end.., "…");
+
+        if text.chars().count() > WIDTH_MAX {
+            return text.chars().take(WIDTH_MAX - 1).chain(['…']).collect();
         }
         text
     }
@@ -104,10 +142,10 @@ mod tests {
     fn alternating_polls_share_a_line_until_other_output() {
         let (mut folding, mut out) = (Folding::default(), Vec::new());
         for line in ["a", "b", "a", "b", "a", "c", "a"] {
-            folding.request(line, &mut out);
+            folding.request(line, 0, &mut out);
         }
         folding.end(&mut out);
-        folding.request("a", &mut out);
+        folding.request("a", 0, &mut out);
         let text = String::from_utf8_lossy(&out);
         let shown = text
             .lines()
@@ -119,10 +157,31 @@ mod tests {
     }
 
     #[test]
+    fn in_the_compact_style_only_a_new_request_begins_a_line() {
+        let style = Style::choose(crate::ColorChoice::Never, None, true).compact();
+        let mut folding = Folding::new(style);
+        let mut out = Vec::new();
+        let long = format!("n2 {}", "x".repeat(60));
+        for line in ["n1 a", "n1 b", "n1 a", "n2 a", &long, "n1 a", &long, "n1 a"] {
+            folding.request(line, 3, &mut out);
+        }
+        folding.end(&mut out);
+
+        let text = String::from_utf8_lossy(&out);
+        let shown = text
+            .lines()
+            .filter_map(|line| line.rsplit(LINE_ANEW).next());
+        assert_eq!(
+            shown.collect::<Vec<_>>(),
+            ["n1 a ×2, b, n2 a", &format!("{long} ×2, n1 a ×2")]
+        );
+    }
+
+    #[test]
     fn the_open_line_does_not_wrap() {
         let (mut folding, long) = (Folding::default(), "x".repeat(100));
-        folding.request(&long, &mut Vec::new());
-        folding.request(&long, &mut Vec::new());
+        folding.request(&long, 0, &mut Vec::new());
+        folding.request(&long, 0, &mut Vec::new());
         assert_eq!(folding.summary().chars().count(), WIDTH_MAX);
     }
 }

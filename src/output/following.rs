@@ -152,6 +152,9 @@ impl Sources {
 
     async fn print_entry(&mut self, member: usize, index: u64) {
         let source = &mut self.members[member];
+        if let Some(ChainEvent::Entry(entry)) = source.entry_events.last() {
+            source.narration.begin_entry(entry.term);
+        }
         for event in source.entry_events.drain(..) {
             source.narration.event(event).await;
             // An entry can have many blocks, and a single node writes in this task.

@@ -3,6 +3,7 @@
 //! This code runs for each request and each block, so it has a crate of its own, which a release
 //! build optimizes although it does not optimize `praline`.
 
+mod blocks;
 mod burst;
 mod clean;
 mod events;

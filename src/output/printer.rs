@@ -61,8 +61,9 @@ pub enum Target {
 
 enum Job {
     Line(Target, Text),
-    /// The line of a request on a terminal, where repetitions are folded.
-    Request(Text),
+    /// The line of a request on a terminal, where requests are folded, and the length of the part
+    /// that names its node and its chain.
+    Request(Text, usize),
     /// A failure, the keys by which a repetition is known, and the text for a repetition.
     Failure(Text, Vec<String>, String),
     /// A line for the program that reads standard output, which the file does not get.
@@ -199,10 +200,12 @@ impl Printer {
         }
     }
 
-    /// Prints the line of a request.
-    pub(super) fn request_line(&self, line: String) {
+    /// Prints the line of a request. `origin` names its node and its chain.
+    pub(super) fn request_line(&self, origin: String, method: &str) {
+        let origin_bytes = origin.len();
+        let line = origin + method;
         if self.style.is_watched() {
-            self.send(line, Job::Request);
+            self.send(line, |text| Job::Request(text, origin_bytes));
         } else {
             self.routine(line);
         }
@@ -325,20 +328,24 @@ fn write_all(
         let should_gather = burst.count_write(idle_since.elapsed());
         let mut next = Some(first);
         while let Some(job) = next.take() {
-            if let (Some(file), Job::Line(_, line) | Job::Request(line) | Job::Failure(line, ..)) =
-                (&mut file, &job)
+            if let (
+                Some(file),
+                Job::Line(_, line) | Job::Request(line, _) | Job::Failure(line, ..),
+            ) = (&mut file, &job)
             {
                 put(file, &mut with_times(&line.text));
             }
             let is_repeated =
                 matches!(&job, Job::Failure(_, keys, _) if failures.repeats(keys, Instant::now()));
-            if !is_repeated && !matches!(job, Job::Request(_)) {
+            if !is_repeated && !matches!(job, Job::Request(..)) {
                 folding.end(&mut batch);
             }
             match job {
-                Job::Request(line) => folding.request(&line.text, &mut batch),
+                Job::Request(line, origin_bytes) => {
+                    folding.request(&line.text, origin_bytes, &mut batch);
+                }
                 Job::Failure(_, _, text) if is_repeated && style.is_watched() => {
-                    folding.request(&text, &mut batch);
+                    folding.request(&text, 0, &mut batch);
                 }
                 Job::Failure(_, _, text) if is_repeated => batch.extend(text.bytes().chain(*b"\n")),
                 Job::Line(Target::Stdout, line) | Job::Failure(line, ..) | Job::Mark(line) => {

@@ -23,6 +23,7 @@ pub struct Style {
     is_piped: bool,
     /// Whether a person watches a terminal. The default style assumes neither that nor a pipe.
     is_watched: bool,
+    is_compact: bool,
 }
 
 /// The weight of a text.
@@ -77,7 +78,24 @@ impl Style {
             is_colored,
             is_piped: !is_terminal,
             is_watched: is_terminal,
+            is_compact: false,
         }
+    }
+
+    /// Replaces anvil's lines with shorter ones, if a person watches.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn compact(self) -> Self {
+        Self {
+            is_compact: self.is_watched,
+            ..self
+        }
+    }
+
+    /// Returns whether shorter lines replace those of anvil.
+    #[doc(hidden)]
+    pub fn is_compact(self) -> bool {
+        self.is_compact
     }
 
     /// Returns whether text is coloured.

@@ -49,10 +49,35 @@ pub struct Peers {
     pub(crate) shared: Arc<Shared>,
 }
 
+/// The leader of a term.
+#[derive(Debug)]
+#[doc(hidden)]
+pub struct KnownLeader {
+    pub term: praline_types::Term,
+    pub name: String,
+}
+
 impl Peers {
     /// Returns the id of this member.
     pub fn own(&self) -> MemberId {
         self.members.log.id()
+    }
+
+    /// Returns whether this member is the leader.
+    #[doc(hidden)]
+    pub fn leads(&self) -> bool {
+        self.members.log.view().leads()
+    }
+
+    /// Returns the leader that this member knows.
+    #[doc(hidden)]
+    pub fn leader(&self) -> Option<KnownLeader> {
+        let view = self.members.log.view();
+        let member = self.members.membership().members.remove(&view.leader?)?;
+        Some(KnownLeader {
+            term: view.term,
+            name: member.name,
+        })
     }
 
     /// Returns the last entry that this member has applied.

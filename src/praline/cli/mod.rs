@@ -170,7 +170,7 @@ pub fn main() -> ExitCode {
         Ok(settings) => plan(cli, &settings),
         Err(error) => (DisplayConfig::default(), Err(error)),
     };
-    let printer = match start_output(&display) {
+    let printer = match start_output(&display, task.as_ref().is_ok_and(Task::imitates)) {
         Ok(printer) => printer,
         Err(error) => {
             let printer = Printer::start(Format::Text, Style::default());
@@ -218,6 +218,17 @@ enum Task {
     Tool(Command),
 }
 
+impl Task {
+    /// Returns whether the nodes imitate another program.
+    fn imitates(&self) -> bool {
+        match self {
+            Self::Cluster(cluster) => cluster.config.server.like.is_some(),
+            Self::Member(member) => member.config.server.like.is_some(),
+            Self::Detach | Self::Tool(_) => false,
+        }
+    }
+}
+
 /// Reads the config, if there is one, before anything is printed.
 fn plan(cli: Cli, settings: &Settings) -> (DisplayConfig, Result<Task, CliError>) {
     let task = match cli.command {
@@ -238,13 +249,17 @@ fn plan(cli: Cli, settings: &Settings) -> (DisplayConfig, Result<Task, CliError>
     (display, task)
 }
 
-fn start_output(display: &DisplayConfig) -> Result<Printer, CliError> {
+fn start_output(display: &DisplayConfig, imitates: bool) -> Result<Printer, CliError> {
     let format = match (display.quiet, display.json) {
         (true, _) => Format::Quiet,
         (false, true) => Format::Json,
         (false, false) => Format::Text,
     };
-    let style = Style::for_stdout(display.color);
+    let mut style = Style::for_stdout(display.color);
+    // A log file gets the same lines as the terminal, and tools may parse it.
+    if !imitates && display.log_file.is_none() {
+        style = style.compact();
+    }
     let printer = match &display.log_file {
         None => Printer::start(format, style),
         Some(path) => {

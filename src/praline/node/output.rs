@@ -174,6 +174,14 @@ impl Narrator for NodeOutput {
         self.wants_details() && self.printer.style().is_watched()
     }
 
+    fn wants_events(&self) -> bool {
+        self.wants_details() && self.printer.style().is_compact()
+    }
+
+    fn forwarded(&self, leader: &str) {
+        self.print(|printer, origin| printer.forwarded_of(origin, leader));
+    }
+
     fn console(&self, line: &str) {
         self.print(|printer, origin| printer.console_of(origin, line));
     }
@@ -184,6 +192,12 @@ impl Narrator for NodeOutput {
 
     fn block(&self, block: &BlockRecord, transactions: &[TransactionReport]) {
         self.print(|printer, origin| printer.block_of(origin, block, transactions));
+    }
+
+    fn block_by(&self, leader: &str, block: &BlockRecord, transactions: &[TransactionReport]) {
+        // A node without peers prints exactly anvil's lines.
+        let leader = self.node.is_some().then_some(leader);
+        self.print(|printer, origin| printer.mined_block_of(origin, block, transactions, leader));
     }
 
     fn removed(&self, blocks: &[Arc<BlockRecord>]) {

@@ -4,16 +4,23 @@
 //! selects the events, or `-v`. By default, warnings of this program and errors of its libraries are printed.
 
 use super::{Format, Printer, Target};
-use std::io;
-use tracing_subscriber::{EnvFilter, fmt::MakeWriter};
+use praline_output::{Mark, Style};
+use std::{fmt, io};
+use tracing::{Event, Level, Subscriber};
+use tracing_subscriber::{
+    EnvFilter,
+    fmt::{FmtContext, FormatEvent, FormatFields, MakeWriter, format::Writer},
+    registry::LookupSpan,
+};
 
 /// Starts the log for the whole process; a second call changes nothing.
 pub fn start_tracing(printer: &Printer, verbosity: u8) {
     if printer.format() == Format::Quiet {
         return;
     }
-    let filter = EnvFilter::try_from_default_env()
-        .unwrap_or_else(|_| EnvFilter::new(default_directives(verbosity)));
+    let chosen_filter = EnvFilter::try_from_default_env();
+    let wants_log = chosen_filter.is_ok() || matches!(verbosity, 1 | 2);
+    let filter = chosen_filter.unwrap_or_else(|_| EnvFilter::new(default_directives(verbosity)));
     let builder = tracing_subscriber::fmt()
         .with_env_filter(filter)
         .with_writer(Lines(printer.clone()))
@@ -21,6 +28,9 @@ pub fn start_tracing(printer: &Printer, verbosity: u8) {
     // The call fails only if there is a subscriber already.
     let _ = match printer.format() {
         Format::Json => builder.json().flatten_event(true).try_init(),
+        Format::Text if printer.style().is_compact() && !wants_log => {
+            builder.event_format(Advice(printer.style())).try_init()
+        }
         Format::Text | Format::Quiet => builder.try_init(),
     };
 }
@@ -33,6 +43,30 @@ fn default_directives(verbosity: u8) -> &'static str {
         2 => "info,praline=debug",
         // Higher levels print traces, which log lines should not interrupt.
         _ => "error,praline=warn,openraft=off",
+    }
+}
+
+/// Formats an event as a plain sentence, for a person who has not asked for a log.
+struct Advice(Style);
+
+impl<S, N> FormatEvent<S, N> for Advice
+where
+    S: Subscriber + for<'a> LookupSpan<'a>,
+    N: for<'a> FormatFields<'a> + 'static,
+{
+    fn format_event(
+        &self,
+        context: &FmtContext<'_, S, N>,
+        mut writer: Writer<'_>,
+        event: &Event<'_>,
+    ) -> fmt::Result {
+        let label = if *event.metadata().level() == Level::ERROR {
+            self.0.mark(Mark::Failure, "Error:")
+        } else {
+            self.0.mark(Mark::Warning, "Warning:")
+        };
+        write!(writer, "{label} ")?;
+        context.format_fields(writer, event)
     }
 }
 

@@ -149,6 +149,7 @@ impl Call {
         if self.is_turned_away() {
             return Err(self.refusal());
         }
+        super::report::narration::report_forwarding(self);
         Ok(Writer {
             chain,
             key: self.key.clone(),

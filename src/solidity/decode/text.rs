@@ -17,7 +17,9 @@ use std::collections::{BTreeMap, BTreeSet};
 const ARGUMENTS_MAX: usize = 1_000;
 
 /// The functions and errors of a token whose numbers are amounts of it.
-const WITH_AMOUNTS: [&str; 12] = [
+const WITH_AMOUNTS: [&str; 14] = [
+    "Transfer",
+    "Approval",
     "transfer",
     "transferFrom",
     "approve",
@@ -120,6 +122,26 @@ impl<'a> Narrative<'a> {
         match from {
             Some(from) => format!("{action} from {}", self.address(from)),
             None => action,
+        }
+    }
+
+    /// Describes an event in one line: `Token.Transfer(from: Account 0, to: Account 1, value: 5)`.
+    #[doc(hidden)]
+    pub fn event_line(&self, log: &alloy::primitives::Log) -> String {
+        let emitter = self.address(log.address);
+        if let Some(Decoded {
+            name,
+            arguments: Some(arguments),
+            ..
+        }) = self.decoder.event(log.address, &log.data)
+        {
+            let arguments = self.in_units(Some(log.address), &name, arguments);
+            return format!("{emitter}.{name}({})", self.list(&arguments));
+        }
+
+        match log.topics().first() {
+            Some(topic) => format!("the unknown event {topic:#} of {emitter}"),
+            None => format!("an anonymous event of {emitter}"),
         }
     }
 

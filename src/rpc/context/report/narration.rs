@@ -21,7 +21,7 @@ use crate::{
 };
 use alloy::{
     consensus::Transaction as _,
-    primitives::{B256, KECCAK256_EMPTY, map::B256Set},
+    primitives::{B256, KECCAK256_EMPTY, Log, map::B256Set},
 };
 use praline_chain::{
     block::BlockRecord,
@@ -39,6 +39,7 @@ use praline_chain::{
 };
 use praline_replica::api::ChainEvent;
 use praline_solidity::{Cause, Decoder, Narrative, Project, StackTrace};
+use praline_types::Term;
 use std::{
     cell::LazyCell,
     sync::{Arc, Weak},
@@ -46,6 +47,8 @@ use std::{
 
 /// The number of failed transactions of a block that are explained. Each is executed again.
 const FAILURES_MAX: usize = 64;
+/// The number of a transaction's events that are printed.
+const EVENTS_MAX: usize = 8;
 
 /// Receives everything that is printed about one chain.
 pub trait Narrator: RequestLog {
@@ -61,6 +64,16 @@ pub trait Narrator: RequestLog {
         false
     }
 
+    /// Returns whether the reports of transactions list their events.
+    #[doc(hidden)]
+    fn wants_events(&self) -> bool {
+        false
+    }
+
+    /// Reports that this node passes a client's write on to the leader.
+    #[doc(hidden)]
+    fn forwarded(&self, _leader: &str) {}
+
     /// Switches the reports about this chain off or on.
     #[doc(hidden)]
     fn set_muted(&self, _is_muted: bool) {}
@@ -73,6 +86,12 @@ pub trait Narrator: RequestLog {
 
     /// Reports a new block, with a report for each transaction.
     fn block(&self, block: &BlockRecord, transactions: &[TransactionReport]);
+
+    /// Replaces [`Self::block`] if it is known which leader has mined the block.
+    #[doc(hidden)]
+    fn block_by(&self, _leader: &str, block: &BlockRecord, transactions: &[TransactionReport]) {
+        self.block(block, transactions);
+    }
 
     /// Reports that blocks left the chain, the highest first.
     fn removed(&self, blocks: &[Arc<BlockRecord>]);
@@ -93,6 +112,9 @@ pub struct TransactionReport {
     pub reason: Option<String>,
     /// The lines that take the place of anvil's `Error:` line, or that explain failed items.
     pub failure: Option<String>,
+    /// Its first events, one line each.
+    #[doc(hidden)]
+    pub events: Vec<String>,
 }
 
 /// Turns the events of a chain into reports for its [`Narrator`].
@@ -101,6 +123,8 @@ pub struct Narration {
     context: Weak<Context>,
     /// The transactions of the next blocks that may have called the console.
     console_callers: B256Set,
+    /// The term of the entry whose events come next, and the name of that term's leader.
+    leader: Option<(Term, String)>,
 }
 
 impl Narration {
@@ -108,6 +132,22 @@ impl Narration {
         Self {
             context: Arc::downgrade(context),
             console_callers: B256Set::default(),
+            leader: None,
+        }
+    }
+
+    /// Announces the term of the entry whose events follow. Its leader stays unknown if this node
+    /// is already in a later term, for example while it catches up.
+    #[doc(hidden)]
+    pub fn begin_entry(&mut self, term: Term) {
+        self.leader.take_if(|(known_term, _)| *known_term != term);
+        if self.leader.is_none()
+            && let Some(context) = self.context.upgrade()
+            && let Some(peers) = context.node.peers()
+            && let Some(leader) = peers.leader()
+            && leader.term == term
+        {
+            self.leader = Some((term, leader.name));
         }
     }
 
@@ -128,7 +168,10 @@ impl Narration {
                 let callers = hashes.filter(|hash| self.console_callers.remove(hash));
                 let callers: B256Set = callers.collect();
                 let reports = reports(&context, &block, callers).await;
-                narrator.block(&block, &reports);
+                match &self.leader {
+                    Some((_, leader)) => narrator.block_by(leader, &block, &reports),
+                    None => narrator.block(&block, &reports),
+                }
             }
             // The blocks of an entry precede it, unless their events were missed.
             ChainEvent::Entry(_) => self.console_callers.clear(),
@@ -217,6 +260,8 @@ fn add_headlines(
 ) {
     // Without artifacts no name depends on the block, whose state may be on disk.
     let (at, none) = (project.map(|_| block.hash), Project::default());
+    let narrator = context.printer.narrator.as_ref();
+    let wants_events = narrator.is_some_and(|narrator| narrator.wants_events());
     // Without a headline, a transaction still has anvil's lines.
     let _ = names_in(context, view, project.unwrap_or(&none), at, |names| {
         for (report, mined) in reports.iter_mut().zip(&block.transactions) {
@@ -224,8 +269,36 @@ fn add_headlines(
             let (to, input, value) = (envelope.to(), envelope.input(), envelope.value());
             report.headline = names.headline(Some(mined.sender), to, input, value);
         }
+        if wants_events {
+            for (report, record) in reports.iter_mut().zip(&block.receipts) {
+                report.events = event_lines(names, record.receipt.logs());
+            }
+        }
         Ok(())
     });
+}
+
+fn event_lines(names: &Narrative<'_>, logs: &[Log]) -> Vec<String> {
+    let shown = logs.iter().take(EVENTS_MAX);
+    let mut lines: Vec<_> = shown.map(|log| names.event_line(log)).collect();
+    if logs.len() > EVENTS_MAX {
+        lines.push(format!("{} more", logs.len() - EVENTS_MAX));
+    }
+    lines
+}
+
+/// Reports that a client's write goes to the leader, if that is another node.
+pub(crate) fn report_forwarding(call: &Call) {
+    if call.caller.is_quiet || call.branch.is_some() {
+        return;
+    }
+    if let Some(narrator) = &call.printer.narrator
+        && let Some(peers) = call.node.peers()
+        && !peers.leads()
+        && let Some(leader) = peers.leader()
+    {
+        narrator.forwarded(&leader.name);
+    }
 }
 
 fn describe(
