@@ -10,4 +10,6 @@ export CARGO_TARGET_DIR="${PRALINE_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/pralin
 CLIPPY_CONF_DIR=$(git rev-parse --show-toplevel)
 RUSTC_WORKSPACE_WRAPPER="$CARGO_TARGET_DIR/checkouts/$(echo "$CLIPPY_CONF_DIR" | cksum | cut -d' ' -f1)/env"
 export CLIPPY_CONF_DIR RUSTC_WORKSPACE_WRAPPER
-mkdir -p "${RUSTC_WORKSPACE_WRAPPER%/*}" && ln -sf "$(command -v env)" "$RUSTC_WORKSPACE_WRAPPER"
+# With `&&` between these two, bash 5.2 would end a subshell that sources this file.
+mkdir -p "${RUSTC_WORKSPACE_WRAPPER%/*}"
+ln -sf "$(command -v env)" "$RUSTC_WORKSPACE_WRAPPER"
