@@ -29,6 +29,7 @@ mod ganache;
 mod gas;
 mod gateway;
 mod health;
+mod init;
 mod instances;
 mod keys;
 mod like;
@@ -284,6 +285,7 @@ fn run(task: Task, printer: &Printer) -> Result<(), CliError> {
         // `plan` turns this command into `Task::Member`.
         Command::Node(_) => Ok(()),
         Command::Browser(browser) => browser::run(&browser, printer),
+        Command::Init(flags) => init::run(&flags, printer),
         Command::Keys(keys) => keys::run(&keys, printer),
         Command::Status(status) => status::run(&status, printer),
         Command::Gateway(flags) => gateway::run(&flags, printer),

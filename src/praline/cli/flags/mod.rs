@@ -37,8 +37,8 @@ pub(super) use proof::{BackupFlags, ReplayFlags, RestoreFlags, VerifyFlags};
 pub(super) use settings::key_of;
 pub(super) use tools::{
     BrowserFlags, ConfigFlag, CoverageFlags, ExportFlags, ForkAction, ForkExportFlags, GasFlags,
-    GatewayFlags, InstancesAction, KeysFlags, PublishFlags, SimFlags, SnapshotAction, StatusFlags,
-    TokenAction, TraceFlags, TransferFlags,
+    GatewayFlags, InitFlags, InstancesAction, KeysFlags, PublishFlags, SimFlags, SnapshotAction,
+    StatusFlags, TokenAction, TraceFlags, TransferFlags,
 };
 pub(super) use values::random_phrase;
 
@@ -135,6 +135,8 @@ pub(super) enum Command {
     Node(Box<NodeFlags>),
     /// Run a cluster whose nodes are browser tabs
     Browser(BrowserFlags),
+    /// Write the config file of a new cluster, with fresh keys
+    Init(InitFlags),
     /// Generate the ed25519 key pairs that identify nodes
     Keys(KeysFlags),
     /// Show the state of a cluster's nodes

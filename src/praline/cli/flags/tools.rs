@@ -62,6 +62,24 @@ pub(in crate::cli) struct BrowserFlags {
 }
 
 #[derive(Debug, Args)]
+pub(in crate::cli) struct InitFlags {
+    /// Config file to create
+    #[arg(value_name = "FILE", default_value = "cluster.toml")]
+    pub(in crate::cli) file: PathBuf,
+    /// Number of nodes in the config
+    #[arg(long, value_name = "N", default_value_t = 3,
+          value_parser = clap::value_parser!(u16).range(1..=15))]
+    pub(in crate::cli) nodes: u16,
+    /// Port on which the first node serves clients. The other nodes use the next ports
+    #[arg(short, long, default_value_t = 8545, value_parser = clap::value_parser!(u16).range(1..))]
+    pub(in crate::cli) port: u16,
+    /// Port on which the first node listens for its peers. The other nodes use the next ports
+    #[arg(long, value_name = "PORT", default_value_t = 30545,
+          value_parser = clap::value_parser!(u16).range(1..))]
+    pub(in crate::cli) peer_port: u16,
+}
+
+#[derive(Debug, Args)]
 pub(in crate::cli) struct KeysFlags {
     /// Number of key pairs
     #[arg(short = 'n', long, value_name = "NUM", default_value_t = 1,
