@@ -2,7 +2,11 @@
 
 use crate::config::ConfigError;
 use praline_types::PublicKey;
-use std::{io, net::SocketAddr, path::PathBuf};
+use std::{
+    io,
+    net::SocketAddr,
+    path::{Path, PathBuf},
+};
 
 /// The reason for which a node cannot run.
 #[derive(Debug, thiserror::Error)]
@@ -120,8 +124,8 @@ pub enum NodeError {
     /// The directory belongs to a cluster with another chain spec, other members or other keys.
     #[error(
         "the data in `{}` belongs to another cluster (its id is {found}, that of {config} is {expected}); use the config \
-         it was made with, another `--data-dir`, or remove the directory",
-        path.display()
+         it was made with. {}",
+        path.display(), other_ways(path)
     )]
     OtherCluster {
         /// The directory.
@@ -159,9 +163,9 @@ pub enum NodeError {
     },
     /// The chain in the directory differs from the config.
     #[error(
-        "the chain in `{}` was made with {what} {made}, and {config} asks for {asked}: ask for the same, or choose another \
-         `--data-dir`. That value may also come from a flag or an environment variable",
-        path.display()
+        "the chain in `{}` was made with {what} {made}, and {config} asks for {asked}: ask for the same. \
+         That value may also come from a flag or an environment variable. {}",
+        path.display(), other_ways(path)
     )]
     OtherChain {
         /// The directory.
@@ -177,8 +181,8 @@ pub enum NodeError {
     },
     /// The chain in the directory has another number of members.
     #[error(
-        "the chain in `{}` keeps the nodes that it was made with: {remedy}, or choose another `--data-dir`",
-        path.display()
+        "the chain in `{}` keeps the nodes that it was made with: {remedy}. {}",
+        path.display(), other_ways_in(path)
     )]
     OtherCount {
         /// The directory.
@@ -189,8 +193,8 @@ pub enum NodeError {
     /// The directory belongs to a member with another key.
     #[error(
         "the data in `{}` belongs to a member with the key {known}, and {config} gives this node the key {given}: use the \
-         config that the directory was made with, or another `--data-dir`",
-        path.display()
+         config that the directory was made with. {}",
+        path.display(), other_ways(path)
     )]
     OtherKey {
         /// The directory.
@@ -266,6 +270,24 @@ pub enum NodeError {
         /// The reason.
         reason: String,
     },
+}
+
+/// Says how to start a new chain although a member's directory holds another one.
+fn other_ways(member_dir: &Path) -> String {
+    match member_dir.parent() {
+        Some(root) if !root.as_os_str().is_empty() => other_ways_in(root),
+        // The stored chain is described by a key of the config, which has no directory to delete.
+        _ => "For a new chain, write a new config with `praline init`".to_owned(),
+    }
+}
+
+/// Names only the nodes' own directories, because `root` may hold the user's files, too.
+fn other_ways_in(root: &Path) -> String {
+    format!(
+        "To start over, stop the nodes and delete their directories in `{}`. To keep both chains, \
+         choose another `--data-dir`",
+        root.display()
+    )
 }
 
 impl NodeError {
