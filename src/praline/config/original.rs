@@ -9,7 +9,7 @@ use std::fmt::Write as _;
 /// The settings that the original has in its code.
 const SETTINGS: &str = "\
 cluster = { heartbeat_interval_ms = 200, election_timeout_min_ms = 300, election_timeout_max_ms = 1000 }
-chain = { chain_id = 86, network_id = 86, genesis_timestamp = 1_544_572_800 }
+chain = { chain_id = 86, network_id = 86, genesis_timestamp = 1_544_572_800, clock = 'genesis' }
 ";
 
 #[derive(Deserialize)]

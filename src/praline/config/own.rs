@@ -28,6 +28,8 @@ pub(crate) struct Config {
     pub(super) written: Arc<toml::Table>,
     /// The windows of history that flags set, each with the file's own value.
     pub(crate) replaced_windows: Vec<(&'static str, Option<Window>)>,
+    /// Whether a stored chain keeps the real clock, although the config asks for another one.
+    pub(crate) keeps_real_clock: bool,
 }
 
 impl Config {
@@ -99,7 +101,15 @@ impl Config {
 
     /// Returns warnings for the user, to be shown before the start.
     pub(crate) fn warnings(&self) -> Vec<String> {
-        self.warnings_with(&self.local)
+        let mut warnings = self.warnings_with(&self.local);
+        if self.keeps_real_clock {
+            warnings.push(
+                "this chain keeps the real clock that it began with; only a new chain continues \
+                 from the time of its genesis block"
+                    .to_owned(),
+            );
+        }
+        warnings
     }
 }
 
@@ -147,6 +157,7 @@ impl From<ClusterConfig> for Config {
             locked_accounts: Vec::new(),
             written: Arc::default(),
             replaced_windows: Vec::new(),
+            keeps_real_clock: false,
         }
     }
 }

@@ -100,6 +100,7 @@ pub(super) fn resolve(
         locked_accounts,
         written: Arc::new(written),
         replaced_windows: Vec::new(),
+        keeps_real_clock: false,
     })
 }
 

@@ -22,7 +22,9 @@ pub(super) fn settle_new(config: &mut Config) {
 /// Decides by the digest in a directory that has lost its chain spec.
 pub(in crate::node) fn settle_by_digest(config: &mut Config, survey: &DirSurvey) {
     let digest = survey.identity.and_then(|identity| identity.config_id());
-    let mut others = other_specs(config).into_iter();
+    let mut with_real_clock = config.chain.clone();
+    with_real_clock.dev.clock_from_genesis = false;
+    let mut others = other_specs(config).into_iter().chain([with_real_clock]);
     if let Some(spec) = others.find(|spec| digest == Some(config.digest_with(spec))) {
         config.read_as(spec);
     }

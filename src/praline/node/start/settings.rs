@@ -161,6 +161,16 @@ pub(in crate::node) fn keep_earlier_meaning(config: &mut Config, made: &ChainSpe
     keep_hardfork(config, made);
     keep_earlier_reading(config, made);
     super::imitation::keep_stored_values(config, made);
+    keep_real_clock(config, made);
+}
+
+/// Lets a chain that began with the real clock keep it, because its time cannot return to that of
+/// the genesis block. Version 0.9.0 began such chains from `decentralized-ganache.toml`.
+fn keep_real_clock(config: &mut Config, made: &ChainSpec) {
+    if config.chain.dev.clock_from_genesis && !made.dev.clock_from_genesis {
+        config.chain.dev.clock_from_genesis = false;
+        config.keeps_real_clock = true;
+    }
 }
 
 /// Gives a config that names no hardfork the stored one, with the defaults that follow from it.
