@@ -44,31 +44,31 @@ pub(super) use values::random_phrase;
 
 const EXAMPLES: &str = "\
 Examples:
-  praline                                       start three nodes on ports 8545, 8546 and 8547
-  praline --data-dir mychain                    persist the chain across restarts
-  praline --nodes 1 --port 9545                 start a single node on port 9545
-  praline --nodes 5 --ephemeral -b 2            run five nodes in memory, and mine every 2 seconds
-  praline --chains mainnet,base,31338           add two forks and an empty chain, at /chain/NAME
-  praline node                                  start one of three nodes as a separate process
-  praline node --config lab.toml --node node2   start a specific node of your config file
-  praline status                                show which nodes lead, lag behind or are down
-  praline gateway                               serve one URL that survives the loss of any node
-  praline keys --count 3                        generate node keys for your config file
-  praline --nodes 1 --detach                    run a node in the background
-  cast block-number -r http://127.0.0.1:8546    connect a client to any of the nodes
+  praline                             start three nodes on ports 8545 to 8547
+  praline --data-dir mychain          persist the chain across restarts
+  praline --nodes 1 --port 9545       start a single node on port 9545
+  praline --nodes 5 -b 2              run five nodes, and mine every 2 seconds
+  praline --chains mainnet,31338      add a fork and an empty chain
+  praline --nodes 1 --detach          run a node in the background
+  praline init lab.toml               write a config file with fresh keys
+  praline node --config lab.toml      start one of its nodes in this process
+  praline status                      show which nodes lead, lag or are down
+  praline gateway                     serve one URL that survives a lost node
 
-Every flag has an environment variable, such as PRALINE_CHAIN_ID for `--chain-id`. A flag overrides
-its variable, which overrides the config. docs/options.md lists all flags, variables and config keys.";
+Every flag has an environment variable, such as PRALINE_CHAIN_ID for
+`--chain-id`. A flag overrides its variable, which overrides the config.
+docs/options.md lists all flags, variables and config keys.";
 
 const NODE_EXAMPLES: &str = "\
 Examples:
-  praline node                            start the first free node of chain-config/cluster.toml
-  praline node --node node2               start a specific node
+  praline node                        start the first node that is not running
+  praline node --node node2           start a specific node
   praline node --config lab.toml --node b --host 0.0.0.0 --peer-host 0.0.0.0
-                                          start a node that other machines can reach
+                                      start a node for other machines to reach
 
-Set the chain's options in the config file, because all nodes must agree on them. The node always
-stores its data on disk, and resumes where it stopped, even after SIGKILL.";
+Set the chain's options in the config file, because all nodes must agree on
+them. The node always stores its data on disk, and resumes where it stopped,
+even after SIGKILL.";
 
 const COMPLETIONS_EXAMPLES: &str = "\
 Examples:
@@ -77,7 +77,7 @@ Examples:
   praline completions fish > ~/.config/fish/completions/praline.fish";
 
 /// The flags that `praline -h` shows.
-const COMMON: [&str; 19] = [
+const COMMON: [&str; 20] = [
     "nodes",
     "port",
     "help",
@@ -95,19 +95,20 @@ const COMMON: [&str; 19] = [
     "no-mining",
     "host",
     "data-dir",
+    "keep-wallets",
     "state",
     "verbosity",
 ];
 
 /// The commands that `praline -h` shows.
-const COMMON_COMMANDS: [&str; 4] = ["node", "status", "chain", "trace"];
+const COMMON_COMMANDS: [&str; 6] = ["node", "init", "status", "gateway", "chain", "trace"];
 
 const COMMON_EXAMPLES: &str = "\
 Examples:
-  praline                      start one chain on three nodes, on ports 8545, 8546 and 8547
+  praline                      start three nodes on ports 8545, 8546 and 8547
   praline --nodes 1            start a single node, like anvil or ganache
   praline --data-dir mychain   persist the chain across restarts
-  praline --fork-url URL       fork mainnet or another network at its latest block
+  praline --fork-url URL       fork mainnet or another network
 
 `praline --help` lists all commands and flags.";
 

@@ -31,6 +31,8 @@ enum Of {
     Node,
     /// Both.
     Nodes,
+    /// Both. The other commands accept the flag, but their help leaves it out.
+    NodesAndHidden,
     /// Every command.
     All,
 }
@@ -185,14 +187,16 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
     ]),
     ("Display", Of::All, &[
         ("display.quiet", "-q --quiet --silent", "Print nothing"),
-        ("display.verbosity", "-v --verbosity", "Print more. -v adds node events, -vv details, -vvv traces of failed transactions, -vvvv all traces, and -vvvvv storage changes. RUST_LOG filters the events"),
         ("display.json", "--json", "Print a JSON object on each line"),
         ("display.color", "--color <WHEN>", "When to use colour: auto, always or never [default: auto, which checks the terminal and NO_COLOR]"),
+        ("display.log_file", "--log-file <FILE>", "Append the output to a file with timestamps, even with `--quiet`"),
+    ]),
+    ("Display", Of::NodesAndHidden, &[
+        ("display.verbosity", "-v --verbosity", "Print more. -v adds node events, -vv details, -vvv traces of failed transactions, -vvvv all traces, and -vvvvv storage changes. RUST_LOG filters the events"),
         ("display.print_traces", "--print-traces --enable-trace-printing", "Print traces of transactions and calls, as with -vvvv"),
         ("display.console_log=false", "--disable-console-log --no-console-log", "Do not print the console.log output of contracts"),
         ("display.log_bodies", "--log-bodies", "Print parameters and results of requests"),
         ("display.log_opcodes", "--log-opcodes", "Print every instruction of transactions"),
-        ("display.log_file", "--log-file <FILE>", "Append the output to a file with timestamps, even with `--quiet`"),
     ]),
     ("Process", Of::Nodes, &[
         ("process.threads", "-j --threads --jobs <NUM>", "Number of threads that serve requests, or 0 for one thread per core [default: two per core]"),
@@ -209,10 +213,11 @@ struct Flag {
     /// The first name with its dashes, for messages.
     shown: &'static str,
     written: &'static str,
+    is_hidden: bool,
 }
 
 impl Flag {
-    fn new(heading: &'static str, (keys, written, help): Row) -> Self {
+    fn new(heading: &'static str, (keys, written, help): Row, is_hidden: bool) -> Self {
         let mut words = written.split(' ');
         let short = words.clone().next().filter(|word| word.len() == 2);
         Self {
@@ -224,6 +229,7 @@ impl Flag {
                 .find(|word| word.starts_with("--"))
                 .unwrap_or_default(),
             written,
+            is_hidden,
         }
     }
 
@@ -250,6 +256,7 @@ impl Flag {
             .visible_aliases(self.aliases().collect::<Vec<_>>())
             .short(self.short)
             .help(self.help)
+            .hide(self.is_hidden)
             .help_heading(self.heading);
         let repeats = self.written.ends_with("...");
         let value = self.written.trim_end_matches("...").split(' ').next_back();
@@ -359,13 +366,21 @@ impl Flag {
 
 /// Returns the flags of a command.
 fn flags_of(command: &str) -> impl Iterator<Item = Flag> {
-    let has = match command {
-        "praline" => [Of::Cluster, Of::Nodes, Of::All],
-        "node" => [Of::Node, Of::Nodes, Of::All],
-        _ => [Of::All; 3],
+    let own = match command {
+        "praline" => Some(Of::Cluster),
+        "node" => Some(Of::Node),
+        _ => None,
     };
-    let groups = GROUPS.iter().filter(move |(_, of, _)| has.contains(of));
-    groups.flat_map(|(heading, _, rows)| rows.iter().map(|row| Flag::new(heading, *row)))
+    let groups = GROUPS.iter().filter(move |(_, of, _)| match of {
+        Of::Cluster | Of::Node => Some(*of) == own,
+        Of::Nodes => own.is_some(),
+        Of::NodesAndHidden | Of::All => true,
+    });
+    groups.flat_map(move |(heading, of, rows)| {
+        let is_hidden = *of == Of::NodesAndHidden && own.is_none();
+        rows.iter()
+            .map(move |row| Flag::new(heading, *row, is_hidden))
+    })
 }
 
 /// Adds its flags to a command.

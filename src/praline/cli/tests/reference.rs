@@ -107,7 +107,7 @@ fn write_commands(out: &mut String) {
     for heading in headings {
         writeln!(out, "\n### {}", heading.unwrap()).unwrap();
         if heading == Some(OF_ALL_COMMANDS) {
-            out.push_str("\nEvery command takes these flags.\n");
+            out.push_str("\nEvery command takes these flags, but those about requests and traces affect only nodes.\n");
         }
         let args = visible_args(&root).filter(|arg| arg.get_help_heading() == heading);
         flag_table(out, &root, args);
