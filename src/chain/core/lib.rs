@@ -66,7 +66,7 @@ pub use dump::genesis_parts;
 pub use dump::load;
 pub use fork::{
     DevAccountsOnFork, Fork, ForkChoices, ForkRecord, LiveAnswers, LiveError, RulesSource,
-    hardfork_at,
+    hardfork_at, own_precompiles_of,
 };
 pub use hardfork_config::{ForkConfig, ForkConfigs};
 pub use praline_chain_hot::{cancel, limits, node_limits};

@@ -127,7 +127,7 @@ fn short(word: &str, later: &[&str]) -> Option<Translated> {
         }
         ("-?", _) => renamed("--help"),
         // anvil's `-n` names a network, ganache's locks accounts.
-        ("-n", Some("ethereum" | "optimism" | "tempo")) => renamed("--network"),
+        ("-n", Some("ethereum" | "optimism" | "base" | "tempo")) => renamed("--network"),
         ("-n", _) => long("lock", later),
         // anvil's `-s` is a number of seconds, ganache's a text.
         ("-s", Some(seed)) if seed.parse::<f64>().is_err() => long("wallet.seed", later),

@@ -109,7 +109,23 @@ impl Config {
                     .to_owned(),
             );
         }
+        warnings.extend(self.missing_precompiles());
         warnings
+    }
+
+    /// Describes what a new chain lacks if the user has named a network with precompiles of its
+    /// own. On a fork, a call of such a precompile says so itself.
+    fn missing_precompiles(&self) -> Option<String> {
+        if !self.fork.urls.is_empty() {
+            return None;
+        }
+        let network = self.written.get("chain")?.get("network")?.as_str()?;
+        let precompiles = praline_chain::own_precompiles_of(network)?;
+        Some(format!(
+            "the network `{network}` runs with the rules of optimism, and lacks its own \
+             precompiles: {precompiles}. A call of one returns nothing, unless you mock it with \
+             `anvil_mockCall`"
+        ))
     }
 }
 

@@ -40,6 +40,7 @@ use std::{collections::BTreeSet, sync::Arc};
 pub use base::{ForkChoices, LiveAnswers, LiveError};
 pub(crate) use genesis::genesis_parts_except;
 pub use network::{RulesSource, hardfork_at};
+pub use own_precompiles::own_precompiles_of;
 
 /// The origin of a forked chain.
 #[derive(Clone, Debug)]

@@ -130,6 +130,23 @@ impl Network {
     }
 }
 
+/// Lists the precompiles that a network has in addition to Ethereum's, by the network's name.
+#[doc(hidden)]
+pub fn own_precompiles_of(name: &str) -> Option<String> {
+    let network = NETWORKS
+        .iter()
+        .find(|network| network.name.eq_ignore_ascii_case(name))?;
+    let names = network
+        .precompiles
+        .iter()
+        .flat_map(|(_, names)| names.split(' '));
+    let list = names.collect::<Vec<_>>().join(", ");
+    Some(match network.tokens {
+        Some((standard, _)) => format!("{list} and native {standard} tokens"),
+        None => list,
+    })
+}
+
 impl Fork {
     /// Gives the network's own precompiles among fetched facts the code that names them. Returns
     /// their messages.

@@ -3,15 +3,6 @@
 use super::{interval, split};
 use praline_chain::spec::Hardfork;
 
-/// The upgrades of the OP Stack, with the hardfork of Ethereum whose EVM they have.
-const OP_UPGRADES: [(&str, &str); 5] = [
-    ("bedrock regolith", "paris"),
-    ("canyon", "shanghai"),
-    ("ecotone fjord granite holocene", "cancun"),
-    ("isthmus jovian interop", "prague"),
-    ("karst", "osaka"),
-];
-
 /// The highest value of `--max-transactions` that Praline accepts, while anvil accepts any.
 const TRANSACTIONS_MAX: u64 = 1_000_000;
 
@@ -38,11 +29,7 @@ pub(super) fn rewrite(typed: &[&str], warnings: &mut Vec<String>) -> Vec<String>
                 has_base_fee = !fork
                     .parse()
                     .is_ok_and(|fork: Hardfork| fork < Hardfork::London);
-                let evm = evm_of_op_upgrade(fork, warnings);
-                if evm.is_some() && !has(&["--optimism", "--network", "-n"]) {
-                    words.push("--optimism".to_owned());
-                }
-                format!("--hardfork={}", evm.unwrap_or(fork))
+                format!("--hardfork={fork}")
             }
             "-n" if attached.is_some() => format!("--network={}", value()),
             "--max-transactions" => match value() {
@@ -65,17 +52,4 @@ pub(super) fn rewrite(typed: &[&str], warnings: &mut Vec<String>) -> Vec<String>
         price => words.extend(price.map(|price| format!("--gas-price={price}"))),
     }
     words
-}
-
-fn evm_of_op_upgrade(upgrade: &str, warnings: &mut Vec<String>) -> Option<&'static str> {
-    let upgrade = upgrade.to_lowercase();
-    let (_, evm) = OP_UPGRADES
-        .iter()
-        .find(|(names, _)| names.split(' ').any(|name| name == upgrade))?;
-    if upgrade != "isthmus" {
-        warnings.push(format!(
-            "`--hardfork {upgrade}` selects the EVM of {evm}; L1 fees follow Isthmus, or the forked network"
-        ));
-    }
-    Some(evm)
 }

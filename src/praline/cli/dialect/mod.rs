@@ -4,6 +4,7 @@
 
 mod anvil;
 mod hardhat;
+mod network;
 mod stored;
 #[cfg(test)]
 mod tests;
@@ -20,6 +21,15 @@ pub(super) struct Reading {
 
 /// Reads the program's name and its arguments.
 pub(super) fn read(typed: &[OsString]) -> Reading {
+    let mut reading = read_dialect(typed);
+    let first_argument = typed.get(1).and_then(|word| word.to_str());
+    if first_argument.is_some_and(|word| word.starts_with('-')) {
+        network::split_hardfork(&mut reading.words, &mut reading.warnings);
+    }
+    reading
+}
+
+fn read_dialect(typed: &[OsString]) -> Reading {
     let (program, arguments) = typed.split_at(typed.len().min(1));
     let translated = |arguments: Vec<OsString>| [program, &ganache::translate(arguments)].concat();
     let mut literal = Reading {

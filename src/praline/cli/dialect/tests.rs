@@ -24,7 +24,12 @@ fn a_command_line_means_what_it_means_to_the_imitated_node() {
         ("ganache", "-b|1e6|--nodes|3|-h|\"localhost\"", "--nodes|3|--block-time=1000000.000|--host=127.0.0.1", 0),
         ("ganache", "-vvv|--no-ws|-d|false", "-vvv|--no-ws", 0),
         ("anvil", "--chain|5|--order=FIFO|--gas-price|9", "--chain-id=5|--order=fifo", 1),
-        ("anvil", "--hardfork|Isthmus", "--optimism|--hardfork=prague", 0),
+        ("anvil", "--hardfork|Isthmus", "--network=optimism|--hardfork=prague", 0),
+        ("anvil", "--hardfork|optimism:Isthmus|--optimism", "--hardfork=prague|--optimism", 0),
+        ("anvil", "--hardfork|base:Cobalt", "--network=base|--hardfork=osaka", 1),
+        ("anvil", "-n|base|-k|base:Isthmus", "--network|base|--hardfork=prague", 0),
+        ("anvil", "--hardfork=ethereum:Cancun", "--network=ethereum|--hardfork=cancun", 0),
+        ("anvil", "--network=arbitrum|-k|isthmus", "--network=arbitrum|--hardfork=prague", 1),
         ("hardhat", "--network|hardhat|--no-deploy|--data-dir|node", "--data-dir|node", 0),
         ("hardhat", "--config|my.config.ts|--tags|a|--port=1", "--port=1", 2),
     ];
