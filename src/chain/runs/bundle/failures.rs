@@ -52,6 +52,8 @@ impl Failures {
                 gas: Some(transaction.gas_limit),
                 value: Some(transaction.value),
                 input: transaction.data.clone().into(),
+                blob_versioned_hashes: (!transaction.blob_hashes.is_empty())
+                    .then(|| transaction.blob_hashes.clone()),
                 ..TransactionRequest::default()
             },
             state: Some(outcome.state.iter().filter_map(account_before).collect()),

@@ -4,6 +4,7 @@
 use super::{
     CallFailure, CallOutcome, SimulateError, Simulation, Violation,
     block::{Block, Hashes},
+    free_blobs::FreeBlobs,
     precheck::{self, CheckContext},
     precompiles::PlacedPrecompiles,
     recorder::LogRecorder,
@@ -145,7 +146,10 @@ impl Simulation<'_> {
             self.request.trace_transfers && !block.rules.is_active(Hardfork::Amsterdam);
         let recorder = LogRecorder::new(trace_transfers, block.next_log_index);
         let evm = EthEvmBuilder::new(database, block.environment.clone())
-            .inspector((recorder, std::mem::take(&mut self.failures.console)))
+            .inspector((
+                (recorder, FreeBlobs),
+                std::mem::take(&mut self.failures.console),
+            ))
             .build();
         let l2 = self.context.spec.forks.l2();
         let mut evm = cancellable(l2.prepare(evm), true)
@@ -168,7 +172,7 @@ impl Simulation<'_> {
                 evm.ctx.journaled_state.database.commit(outcome.state);
                 evm.ctx.journaled_state.database.end_step();
                 self.failures.console = evm.inspector.1;
-                Ok((outcome.result, evm.inspector.0))
+                Ok((outcome.result, evm.inspector.0.0))
             }
             Err(error) => {
                 let initcode = block.environment.cfg_env.max_initcode_size();

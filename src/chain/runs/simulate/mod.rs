@@ -9,6 +9,7 @@
 
 mod block;
 mod calls;
+mod free_blobs;
 mod overrides;
 mod plan;
 mod precheck;

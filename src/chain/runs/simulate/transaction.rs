@@ -136,7 +136,7 @@ impl<'a> Call<'a> {
     pub(super) fn environment(&self, nonce: u64, free_blobs: bool) -> TxEnv {
         let request = self.request;
         let tx_type = match self.run_type() {
-            // revm charges for blobs only in transactions of type 3.
+            // `FreeBlobs` restores the type once the transaction has been paid for.
             3 if free_blobs => 2,
             other => other,
         };

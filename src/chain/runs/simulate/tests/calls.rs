@@ -327,3 +327,23 @@ fn calls_that_contradict_themselves_are_refused() {
     };
     assert_eq!(told(nowhere), "missing \"to\" in blob transaction");
 }
+
+#[test]
+fn free_blobs_keep_their_hashes_and_their_base_fee() {
+    // Returns `blobhash(0)`, `block.blobbasefee` and the sender's balance.
+    let reader = "5f495f524a602052333160405260605ff3";
+    let hash = b256!("0100000000000000000000000000000000000000000000000000000000000007");
+    let mut block = BlockStateCalls {
+        state: state([(ALICE, balance(9)), (CONTRACT, code(reader))]),
+        calls: vec![TransactionRequest {
+            blob_versioned_hashes: Some(vec![hash]),
+            ..call(ALICE, CONTRACT)
+        }],
+        ..BlockStateCalls::default()
+    };
+    block.block.blob_base_fee = Some(U256::from(6));
+
+    let simulated = simulate_on(&chain(), &blocks(vec![block])).unwrap();
+    let words = [hash, B256::with_last_byte(6), B256::with_last_byte(9)];
+    assert_eq!(simulated[0].calls[0].output[..], words.concat()[..]);
+}
