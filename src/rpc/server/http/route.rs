@@ -63,7 +63,8 @@ impl<'a> Target<'a> {
             {
                 Self::Unknown
             }
-            None if endpoint.is_none_or(|own| own == path) => Self::Main,
+            // The page, and so every printed link, ends its path with a slash.
+            None if endpoint.is_none() || rest.is_empty() => Self::Main,
             None => Self::Unknown,
         }
     }
