@@ -20,6 +20,7 @@ export const cluster = {
   blocked: null, // why no write can succeed now, in a node's words
   faults: [],
   faultsAllowed: false,
+  gatewayPort: undefined, // of `praline --gateway`
   journal: [], // newest first: {at, text, tone}
 };
 
@@ -92,6 +93,7 @@ function settle() {
   hearThose(truth.members);
   cluster.faultsAllowed = truth.faults !== null;
   cluster.faults = known.flatMap(({ node, faults }) => (faults ?? []).map((fault) => ({ ...fault, node })));
+  cluster.gatewayPort = truth.gatewayPort;
   cluster.term = truth.term;
   cluster.blocked = truth.canWrite ? null : truth.reason;
   cluster.members = truth.members.map((member) => describe(member, views.get(urlOf(member)), truth));

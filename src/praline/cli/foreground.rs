@@ -1,5 +1,6 @@
 //! Runs members as this process: the banner, signals, and the exit.
 
+use super::gateway::OwnGateway;
 use crate::{
     config::{ClusterConfig, Config, create_private},
     node::{
@@ -73,6 +74,7 @@ pub(super) struct ClusterRun {
     pub(super) instance: Option<PathBuf>,
     pub(super) exit_with_stdin: bool,
     pub(super) restore: Option<PathBuf>,
+    pub(super) gateway: Option<OwnGateway>,
 }
 
 /// [`RunMember`] with all that the command line says.
@@ -93,11 +95,15 @@ pub async fn run_cluster(run: RunCluster, printer: &Printer) -> Result<(), NodeE
         instance: run.instance,
         exit_with_stdin: run.exit_with_stdin,
         restore: run.restore,
+        gateway: None,
     };
     run_cluster_with(run, printer).await
 }
 
-pub(super) async fn run_cluster_with(run: ClusterRun, printer: &Printer) -> Result<(), NodeError> {
+pub(super) async fn run_cluster_with(
+    mut run: ClusterRun,
+    printer: &Printer,
+) -> Result<(), NodeError> {
     let mut signals = Signals::catch(run.exit_with_stdin)?;
     let (root, place) = match run.storage {
         StorageMode::Memory => (DataRoot::Memory, DataPlace::Memory),
@@ -112,6 +118,7 @@ pub(super) async fn run_cluster_with(run: ClusterRun, printer: &Printer) -> Resu
         root,
         restore: run.restore,
     };
+    run.config.gateway = run.gateway.as_ref().map(OwnGateway::address);
     let nodes = start_or_exit(
         run.config,
         members,
@@ -121,6 +128,9 @@ pub(super) async fn run_cluster_with(run: ClusterRun, printer: &Printer) -> Resu
         &mut signals,
     )
     .await?;
+    if let Some(gateway) = run.gateway {
+        gateway.serve(&nodes.rows).await?;
+    }
     serve(
         nodes,
         &place,
@@ -220,7 +230,12 @@ async fn serve(
         fork: fork.map(|fork| (fork, nodes.upstream_host())),
         continues_at: continued.map(|chain| chain.head().header.number),
     }
-    .print_with(&nodes.config().local, &nodes.configured_chains(), printer);
+    .print_with(
+        &nodes.config().local,
+        nodes.config().gateway,
+        &nodes.configured_chains(),
+        printer,
+    );
     if let Some(chain) = nodes.chain().filter(|_| nodes.config().local.keeps_wallets) {
         let head = chain.head().header.number;
         printer.text(format!(

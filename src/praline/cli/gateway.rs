@@ -1,11 +1,16 @@
-//! `praline gateway`: finds the members, and serves one URL in front of them until a signal comes.
+//! Serves one URL in front of the members: as `praline gateway`, which finds running ones, or as
+//! `praline --gateway`, beside those of its own process.
 
 use super::{CliError, client, flags::GatewayFlags, start, status};
-use crate::{node::signals::Signals, telemetry::Printer};
+use crate::{
+    config::Config,
+    node::{NodeError, signals::Signals},
+    telemetry::{NodeRow, Printer},
+};
 use praline_rpc::gateway::{Gateway, GatewayMember};
 use reqwest::Url;
 use serde_json::json;
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use tokio::net::TcpListener;
 
 pub(super) fn run(flags: &GatewayFlags, printer: &Printer) -> Result<(), CliError> {
@@ -44,14 +49,82 @@ pub(super) fn run(flags: &GatewayFlags, printer: &Printer) -> Result<(), CliErro
     })
 }
 
+/// The gateway of `praline --gateway`. It has its port before any member starts, so that a busy
+/// port is refused before anything is written.
+pub(super) struct OwnGateway {
+    listener: std::net::TcpListener,
+    address: SocketAddr,
+}
+
+impl OwnGateway {
+    /// Listens on the same host as the members.
+    pub(super) fn bind(config: &Config, port: u16) -> Result<Self, CliError> {
+        let host = config.server.host.first().copied();
+        let address = SocketAddr::new(host.unwrap_or(Ipv4Addr::LOCALHOST.into()), port);
+        let refuse = |problem: &dyn std::fmt::Display| cannot_listen("--gateway", address, problem);
+        let mut members = config.members.iter();
+        if port != 0 && members.any(|member| config.rpc_bind(member) == address) {
+            return Err(refuse(&"that is the address of a member"));
+        }
+
+        let listener = std::net::TcpListener::bind(address).map_err(|error| refuse(&error))?;
+        let address = listener.local_addr().map_err(|error| refuse(&error))?;
+        listener
+            .set_nonblocking(true)
+            .map_err(|error| refuse(&error))?;
+        Ok(Self { listener, address })
+    }
+
+    pub(super) fn address(&self) -> SocketAddr {
+        self.address
+    }
+
+    /// Serves clients for as long as the runtime lives. It prints nothing, because the members
+    /// already report each other's losses.
+    pub(super) async fn serve(self, nodes: &[NodeRow]) -> Result<(), NodeError> {
+        let serving = async {
+            let members = nodes.iter().map(|node| member_at(&local_url(node.rpc)));
+            let members = members.collect::<Result<Vec<_>, _>>()?;
+            let listener = TcpListener::from_std(self.listener).map_err(CliError::Runtime)?;
+            Gateway::start(members, Box::new(|_| {}))
+                .await?
+                .serve(listener);
+            Ok::<_, CliError>(())
+        };
+        serving.await.map_err(|error| NodeError::Start {
+            member: "the gateway".to_owned(),
+            source: error.to_string().into(),
+        })
+    }
+}
+
+/// Returns the URL at which this machine reaches a socket, which may listen on all addresses.
+fn local_url(mut address: SocketAddr) -> String {
+    if address.ip().is_unspecified() {
+        address.set_ip(match address {
+            SocketAddr::V4(_) => Ipv4Addr::LOCALHOST.into(),
+            SocketAddr::V6(_) => Ipv6Addr::LOCALHOST.into(),
+        });
+    }
+    format!("http://{address}")
+}
+
+fn cannot_listen(
+    flag: &'static str,
+    address: SocketAddr,
+    problem: &dyn std::fmt::Display,
+) -> CliError {
+    CliError::Flag {
+        flag,
+        reason: format!("the gateway cannot listen on {address}: {problem}; choose another port"),
+    }
+}
+
 async fn listen(
     address: SocketAddr,
     members: &[GatewayMember],
 ) -> Result<(TcpListener, SocketAddr), CliError> {
-    let refuse = |problem: &dyn std::fmt::Display| CliError::Flag {
-        flag: "--port",
-        reason: format!("the gateway cannot listen on {address}: {problem}; choose another port"),
-    };
+    let refuse = |problem: &dyn std::fmt::Display| cannot_listen("--port", address, problem);
     if members
         .iter()
         .any(|member| member.origin == format!("http://{address}"))

@@ -4,6 +4,7 @@ use super::{
     CliError,
     flags::{NodeFlags, RunFlags},
     foreground::{ClusterRun, MemberRun, run_cluster_with, run_member_with},
+    gateway::OwnGateway,
     instances, like, project,
 };
 use crate::{
@@ -115,7 +116,12 @@ impl Cluster {
             printer.warning(&message);
         }
         let threads = self.config.process.threads;
+        let gateway = self
+            .flags
+            .gateway
+            .map(|port| OwnGateway::bind(&self.config, port));
         let run = ClusterRun {
+            gateway: gateway.transpose()?,
             config: self.config,
             mnemonic: self.mnemonic,
             storage: self.storage,

@@ -8,6 +8,7 @@ use praline_chain::spec::{ChainSpec, LocalOptions};
 use praline_chain::{policy::names, pruning::Window};
 use std::{
     mem,
+    net::SocketAddr,
     ops::{Deref, DerefMut},
     path::Path,
     sync::Arc,
@@ -30,6 +31,8 @@ pub(crate) struct Config {
     pub(crate) replaced_windows: Vec<(&'static str, Option<Window>)>,
     /// Whether a stored chain keeps the real clock, although the config asks for another one.
     pub(crate) keeps_real_clock: bool,
+    /// The address of the gateway that this process serves.
+    pub(crate) gateway: Option<SocketAddr>,
 }
 
 impl Config {
@@ -174,6 +177,7 @@ impl From<ClusterConfig> for Config {
             written: Arc::default(),
             replaced_windows: Vec::new(),
             keeps_real_clock: false,
+            gateway: None,
         }
     }
 }

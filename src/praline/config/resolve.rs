@@ -101,6 +101,7 @@ pub(super) fn resolve(
         written: Arc::new(written),
         replaced_windows: Vec::new(),
         keeps_real_clock: false,
+        gateway: None,
     })
 }
 

@@ -77,6 +77,7 @@ impl Member {
             on_request,
             copied,
             compared,
+            gateway_port,
         } = rpc_parts;
         let server = praline_rpc::serve_remembering(
             config,
@@ -94,6 +95,9 @@ impl Member {
             server.show_disk(super::disk::watch_disk(self.name.clone(), dir.to_owned()));
         }
         server.show_config(copied, compared);
+        if let Some(port) = gateway_port {
+            server.show_gateway(port);
+        }
         self.rpc = Some(server);
         Ok(())
     }

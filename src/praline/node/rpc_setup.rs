@@ -16,6 +16,7 @@ pub(super) struct RpcSetup {
     pub(super) on_request: OnRequest,
     pub(super) copied: BTreeMap<String, serde_json::Value>,
     pub(super) compared: BTreeMap<String, String>,
+    pub(super) gateway_port: Option<u16>,
 }
 
 /// Adds the member's own sockets, files and printers to the config of its server.
@@ -45,5 +46,6 @@ pub(super) fn rpc_setup(
         on_request: output.requests(),
         copied: config.copied_keys(),
         compared: config.compared_keys(),
+        gateway_port: config.gateway.map(|address| address.port()),
     }
 }

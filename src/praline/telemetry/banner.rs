@@ -81,17 +81,26 @@ impl Banner<'_> {
 
     /// Prints all of it in the printer's format.
     pub fn print(&self, printer: &Printer) {
-        self.print_with(self.config.chain.local(), &[], printer);
+        self.print_with(self.config.chain.local(), None, &[], printer);
     }
 
     pub(crate) fn print_with(
         &self,
         local: &LocalOptions,
+        gateway: Option<SocketAddr>,
         chains: &[(&str, Option<ChainSummary>)],
         printer: &Printer,
     ) {
-        printer.text(self.text(local, printer.style()));
-        printer.json(&self.started());
+        let gateway = gateway.map(|address| self.url(address));
+        let failover = self.failover_line(gateway.as_deref(), printer.style());
+        printer.text(self.text(local, printer.style()) + &failover);
+
+        let mut started = self.started();
+        if let Some(url) = gateway {
+            started["gateway"] = url.into();
+        }
+        printer.json(&started);
+
         let width = chains.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
         for (name, summary) in chains {
             self.print_chain(name, summary.as_ref(), width, printer);
@@ -133,6 +142,23 @@ impl Banner<'_> {
         }
     }
 
+    /// Names the gateway's URL, or says how to get one.
+    fn failover_line(&self, gateway: Option<&str>, style: Style) -> String {
+        let command = match gateway {
+            Some(url) => {
+                let url = style.mark(Mark::Address, url);
+                return format!("The gateway at {url} keeps working when a node fails.\n");
+            }
+            None if self.config.members.len() < 3 => return String::new(),
+            None if self.nodes.len() == self.config.members.len() => "add `--gateway`".to_owned(),
+            None => {
+                let command = self.config.node_command().replacen("node", "gateway", 1);
+                format!("run `{command}`")
+            }
+        };
+        format!("For one URL that survives the loss of a node, {command}.\n")
+    }
+
     /// Prints the URL of a named chain at the first node.
     fn print_chain(
         &self,
@@ -144,7 +170,7 @@ impl Banner<'_> {
         let base = self
             .nodes
             .first()
-            .map(|node| self.url(node))
+            .map(|node| self.url(node.rpc))
             .unwrap_or_default();
         let url = format!("{}/chain/{name}", base.trim_end_matches('/'));
         let details = match summary.map(|chain| {
@@ -244,7 +270,7 @@ impl Banner<'_> {
             let _ = writeln!(
                 out,
                 "To look inside, open {} in a browser.",
-                style.mark(Mark::Address, self.url(node))
+                style.mark(Mark::Address, self.url(node.rpc))
             );
         }
         out.push_str("Connect your wallet, your tests or cast to any node.\n");
@@ -271,7 +297,7 @@ impl Banner<'_> {
             .max()
             .unwrap_or(0);
         for node in self.nodes {
-            let url = self.url(node);
+            let url = self.url(node.rpc);
             let socket = url.replacen("http", "ws", 1);
             let _ = writeln!(
                 out,
@@ -339,9 +365,9 @@ impl Banner<'_> {
         fork.map_or(self.config.chain.chain_id, |(fork, _)| fork.base.chain_id)
     }
 
-    /// Returns a node's URL for a browser on this machine.
-    fn url(&self, node: &NodeRow) -> String {
-        let (address, port) = (node.rpc, node.rpc.port());
+    /// Returns a server's URL for a browser on this machine.
+    fn url(&self, address: SocketAddr) -> String {
+        let port = address.port();
         let path = self.config.server.rpc_endpoint.as_deref();
         let path = path.unwrap_or_default();
         if address.ip().is_unspecified() {

@@ -94,6 +94,12 @@ impl RpcServer {
         self.urls.main.node().usage.follow_disk(disk);
     }
 
+    /// Shows the port of this process's gateway in `cluster_status`. A second call has no effect.
+    #[doc(hidden)]
+    pub fn show_gateway(&self, port: u16) {
+        self.urls.main.node().gateway_port.get_or_init(|| port);
+    }
+
     /// Sets the config's values that `praline member add` copies, and those that members compare, once.
     #[doc(hidden)]
     pub fn show_config(

@@ -45,6 +45,7 @@ pub(super) use values::random_phrase;
 const EXAMPLES: &str = "\
 Examples:
   praline                             start three nodes on ports 8545 to 8547
+  praline --gateway                   add one URL that survives a lost node
   praline --data-dir mychain          persist the chain across restarts
   praline --nodes 1 --port 9545       start a single node on port 9545
   praline --nodes 5 -b 2              run five nodes, and mine every 2 seconds
@@ -53,7 +54,7 @@ Examples:
   praline init lab.toml               write a config file with fresh keys
   praline node --config lab.toml      start one of its nodes in this process
   praline status                      show which nodes lead, lag or are down
-  praline gateway                     serve one URL that survives a lost node
+  praline gateway                     serve a gateway to running nodes
 
 Every flag has an environment variable, such as PRALINE_CHAIN_ID for
 `--chain-id`. A flag overrides its variable, which overrides the config.
@@ -77,9 +78,10 @@ Examples:
   praline completions fish > ~/.config/fish/completions/praline.fish";
 
 /// The flags that `praline -h` shows.
-const COMMON: [&str; 20] = [
+const COMMON: [&str; 21] = [
     "nodes",
     "port",
+    "gateway",
     "help",
     "like",
     "fork-url",
@@ -216,6 +218,10 @@ pub(super) struct RunFlags {
         help_heading = "Cluster"
     )]
     pub(super) port: Option<u16>,
+    /// Also serve one URL that survives the loss of any node. It uses this port, or a free one for 0 [default without a port: 8600]
+    #[arg(long, value_name = "PORT", env = "PRALINE_GATEWAY", help_heading = "Cluster",
+          num_args = 0..=1, default_missing_value = "8600")]
+    pub(super) gateway: Option<u16>,
     /// Start from a backup that `praline backup` has written
     #[arg(
         long,

@@ -103,6 +103,9 @@ pub(crate) fn status_json(context: &Context) -> Json {
                 .bytes(),
         );
         super::faults::own(o, "faults", context.node.faults.as_deref());
+        if let Some(port) = context.node.gateway_port.get() {
+            o.number("gatewayPort", *port);
+        }
         o.number("firstBlock", first_block(&*context.backend));
         o.list("history", |list| {
             history_windows(list, chain.policy(), &status);
