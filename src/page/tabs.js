@@ -4,3 +4,6 @@ export const tabs = new Map(); // by the member's name: {href: where its tab is 
 
 /** The address of a member in another tab, for `nodeAt`. */
 export const inTab = (name) => `tab:${name}`;
+
+/** This tab's member, and the values that were pushed last: {index, key, value}, the newest first. */
+export const ownTab = { name: undefined, values: [] };

@@ -230,6 +230,12 @@ impl Chain {
         self.kv_entries.get(key)
     }
 
+    /// Returns all keys with their values.
+    #[doc(hidden)]
+    pub fn kv_entries(&self) -> impl Iterator<Item = (&String, &kv::KvEntry)> {
+        self.kv_entries.iter()
+    }
+
     /// Returns the number of keys.
     pub fn kv_len(&self) -> usize {
         self.kv_entries.len()

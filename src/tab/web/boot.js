@@ -5,7 +5,9 @@
  * another page.
  */
 
+import { followValues } from '../pushed.js';
 import { attach, home } from '../rpc.js';
+import { ownTab } from '../tabs.js';
 import { connectPeerTabs } from './peer-tabs.js';
 import { SlotTaken, startMember } from './provider.js';
 
@@ -48,8 +50,13 @@ function mokkaOf(member) {
   return {
     logApi: { push: (key, value = null) => member.request('cluster_push', [key, value]) },
     on(name, listener) {
-      if (name !== 'log') throw new Error(`there is no event “${name}”; “log” tells of each entry`);
-      member.follow(['entries'], ({ index }) => listener(index)).catch(() => {});
+      if (name === 'log') {
+        member.follow(['entries'], ({ index }) => listener(index)).catch(() => {});
+      } else if (name === 'error') {
+        member.addEventListener('failed', ({ detail }) => listener(new Error(detail)));
+      } else {
+        throw new Error(`there is no event “${name}”; “log” tells of each entry, and “error” of the node’s end`);
+      }
     },
     getDb: () => ({ getState: () => ({ getInfo }) }),
   };
@@ -99,6 +106,8 @@ async function startNode() {
   window.praline = member;
   window.ethereum ??= member.provider;
   member.follow(['entries'], (entry) => console.log(entry)).catch(() => {});
+  ownTab.name = member.name;
+  followValues(member);
   watchRelay(member);
   attach(home, member);
   connectPeerTabs(member);

@@ -38,6 +38,22 @@ test('an entry that one tab pushes is told once in every tab (safety)', async ()
   }
 });
 
+test('a tab names itself and its role, and shows what another tab has pushed', async () => {
+  await tabs[1].evaluate(() => window.mokka.on('error', () => {}));
+  await push(tabs[0], 'colour', 'red');
+  const titles = [];
+  for (const [slot, tab] of tabs.entries()) {
+    await tab.show();
+    await tab.until(() => document.querySelector('.pushed li')?.textContent.includes('colour "red"'));
+    await tab.until(() => /^tab\d · (leader|follower) · Chain/.test(document.title));
+    const own = await tab.evaluate(() => [...document.querySelectorAll('.member')].map((row) => row.textContent.includes('this tab')));
+    assert.deepEqual(own, tabs.map((_, other) => other === slot));
+    titles.push(await tab.evaluate(() => document.title));
+  }
+  assert.deepEqual(titles.map((title) => title.split(' ')[0]), ['tab1', 'tab2', 'tab3']);
+  assert.equal(titles.filter((title) => title.includes('leader')).length, 1);
+});
+
 test('ethers and viem use the tab’s own node', async () => {
   const signer = await new BrowserProvider(providerOf(tabs[0])).getSigner();
   const to = '0x00000000000000000000000000000000000000aa';
@@ -156,7 +172,7 @@ test('cheats and all pages work with the tab’s node', async () => {
   const pages = [['accounts', 'Accounts'], ['contracts', 'Contracts'], ['time', 'Time'], ['faults', 'Faults'], ['block/0', 'Block 0']];
   for (const [path, title] of pages) {
     await tabs[2].evaluate((path) => void (location.hash = `/${path}`), path);
-    await tabs[2].until((title) => document.title.startsWith(title), title);
+    await tabs[2].until((title) => document.title.includes(`· ${title} ·`), title);
   }
   await tabs[2].evaluate(() => void (location.hash = '2'));
   assert.deepEqual(tabs[2].problems, []);

@@ -12,6 +12,7 @@ mod restart;
 mod settings;
 pub(crate) mod status;
 mod tokens;
+mod values;
 
 use super::table::Method;
 
@@ -28,4 +29,5 @@ pub(super) static TABLES: &[&[Method]] = &[
     settings::METHODS,
     status::METHODS,
     tokens::METHODS,
+    values::METHODS,
 ];

@@ -1,4 +1,4 @@
-//! `cluster_*`: the cluster's status, and the key-value store in its log.
+//! `cluster_*`: the cluster's status.
 //!
 //! These are not Ethereum methods, so numbers are JSON numbers.
 
@@ -8,23 +8,16 @@ use crate::{
         call::{Call, RpcResult, is_pending},
         report::usage::{Usage, first_block},
     },
-    methods::{
-        dev::outcome::unexpected,
-        table::{Method, methods},
-    },
+    methods::table::{Method, methods},
     protocol::{
         error::RpcError,
-        format::{Json, List, Object, entry, entry_fields, write_text},
-        params::Anything,
+        format::{Json, List, Object, entry, write_text},
         response::too_large,
     },
 };
 use alloy::{eips::BlockId, primitives::hex};
+use praline_chain::dump::FactsFile;
 use praline_chain::policy::{Policy, history, names};
-use praline_chain::{
-    command::{Outcome, Write},
-    dump::FactsFile,
-};
 use praline_replica::{CertificateError, api::ClusterStatus, chains::ChainTotals};
 use praline_types::{MemberId, MemberStatus};
 
@@ -32,8 +25,6 @@ pub(super) const METHODS: &[Method] = methods![
     read "cluster_status" => status;
     read "cluster_leader" => leader;
     read "cluster_votes" => votes;
-    cheat "cluster_push" => push;
-    read "cluster_get" => get;
     read "cluster_info" => info;
     read own "cluster_getCertificate" => certificate;
     read "cluster_forkFacts" => fork_facts;
@@ -104,7 +95,7 @@ pub(crate) fn status_json(context: &Context) -> Json {
         );
         super::faults::own(o, "faults", context.node.faults.as_deref());
         if let Some(port) = context.node.gateway_port.get() {
-            o.number("gatewayPort", *port);
+            o.number("gatewayPort", port);
         }
         o.number("firstBlock", first_block(&*context.backend));
         o.list("history", |list| {
@@ -198,32 +189,6 @@ pub(super) fn member_fields(o: &mut Object<'_>, status: &MemberStatus) {
 async fn leader(status: ClusterStatus) -> RpcResult {
     let leader = leader_of(&status);
     Ok(leader.map_or_else(Json::null, |leader| Json::text(&leader.member.name)))
-}
-
-/// Stores any JSON value under a key, and returns the new entry as `cluster_get` does.
-async fn push(call: Call, key: String, value: Option<Anything>) -> RpcResult {
-    let write = Write::KvPut {
-        key: key.clone(),
-        value: value.map_or_else(|| "null".to_owned(), |value| value.0),
-    };
-    match call.write(write).await? {
-        Outcome::KvPut { .. } => get(call, key).await,
-        outcome => Err(unexpected(&outcome)),
-    }
-}
-
-/// Returns the value under a key; `null` if there is none.
-async fn get(call: Call, key: String) -> RpcResult {
-    let chain = call.chain().await?;
-    let committed = call.backend.status().commit_index;
-    let Some(note) = chain.kv_entry(&key) else {
-        return Ok(Json::null());
-    };
-    Ok(Json::object(|o| {
-        entry_fields(o, &note.entry);
-        o.key("value").extend_from_slice(note.value.as_bytes());
-        o.number("committedIndex", committed);
-    }))
 }
 
 /// Returns the last entry that changed the chain.

@@ -331,7 +331,7 @@ fn calls_that_contradict_themselves_are_refused() {
 #[test]
 fn free_blobs_keep_their_hashes_and_their_base_fee() {
     // Returns `blobhash(0)`, `block.blobbasefee` and the sender's balance.
-    let reader = "5f495f524a602052333160405260605ff3";
+    let reader = &hex!("5f495f524a602052333160405260605ff3");
     let hash = b256!("0100000000000000000000000000000000000000000000000000000000000007");
     let mut block = BlockStateCalls {
         state: state([(ALICE, balance(9)), (CONTRACT, code(reader))]),
