@@ -4,7 +4,8 @@
 //! `golden/VERSION/` holds archives, each made by that version's program and never changed afterwards. The file `commit`
 //! names its sources: `0.1.0` is a build close to release 9bdc5ad, `0.2.0` an early build of that version, `7da27606` its
 //! release, `e1c40187` release 0.3.0, `b47044ed` release 0.4.0, `8b91eb54` release 0.5.0,
-//! `3da00ee5` release 0.6.0, `d78b8b50` release 0.7.0, and `1f354880` release 0.8.0.
+//! `3da00ee5` release 0.6.0, `d78b8b50` release 0.7.0, `1f354880` release 0.8.0, and `04101697`
+//! release 0.9.0.
 //!
 //! | archive | content |
 //! |---|---|
@@ -61,9 +62,9 @@ const RECIPIENT: &str = "0x00000000000000000000000000000000000000aa";
 const LOADED: &str = "0x00000000000000000000000000000000000010ad";
 const PAID: &str = "0x00000000000000000000000000000000bac00003";
 /// The versions whose data is kept, oldest first.
-const VERSIONS: [&str; 10] = [
+const VERSIONS: [&str; 11] = [
     "0.1.0", "5780f8d", "0.2.0", "7da27606", "e1c40187", "b47044ed", "8b91eb54", "3da00ee5",
-    "d78b8b50", "1f354880",
+    "d78b8b50", "1f354880", "04101697",
 ];
 
 fn archive(version: &str, name: &str) -> PathBuf {
