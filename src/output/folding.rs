@@ -1,14 +1,13 @@
 //! Folds requests into few lines on a terminal.
 //!
 //! Requests are counted in a line that stays open, and is written again from its beginning. The
-//! cursor never moves up, so the output of other programs is not erased. A repeated request never
-//! begins a line, so a page that polls does not scroll the screen. Unless the style is compact, the
-//! first request of each name has a line of its own, as with anvil.
+//! cursor never moves up, so the output of other programs is not erased. Only a request with a new
+//! name begins a line, so a page that polls does not scroll the screen. In the compact style, new
+//! names share a line, and familiar ones make room for later requests.
 
 use super::style::{Mark, Style};
 use std::{
     collections::VecDeque,
-    fmt::Write as _,
     time::{Duration, Instant},
 };
 
@@ -48,9 +47,11 @@ struct Counted {
     /// The length of the line's beginning, which names the node and the chain.
     origin_bytes: usize,
     count: u64,
+    /// Whether the screen shows this name for the first time.
+    is_new: bool,
 }
 
-/// The requests since the last other output.
+/// The requests of the open line, and the names that the screen has shown.
 #[derive(Debug, Default)]
 pub(super) struct Folding {
     seen: Vec<String>,
@@ -68,12 +69,14 @@ impl Folding {
 
     /// Shows a request, whose line begins with `origin_bytes` that name the node and the chain.
     pub(super) fn request(&mut self, line: &str, origin_bytes: usize, out: &mut Vec<u8>) {
-        if !self.seen.iter().any(|seen| seen == line) {
+        let is_new = !self.seen.iter().any(|seen| seen == line);
+        if is_new {
             if self.seen.len() < NAMES_MAX {
                 self.seen.push(line.to_owned());
             }
 
-            let width = self.summary().chars().count() + line.chars().count() + SEPARATOR.len();
+            let kept = self.text_of(|_, open| open.is_new);
+            let width = kept.chars().count() + SEPARATOR.len() + line.chars().count();
             if !self.style.is_compact() || width > WIDTH_MAX {
                 self.close_line(out);
             }
@@ -89,6 +92,7 @@ impl Folding {
                 line: line.to_owned(),
                 origin_bytes,
                 count: 1,
+                is_new,
             }),
         }
         out.extend_from_slice(LINE_ANEW.as_bytes());
@@ -98,7 +102,9 @@ impl Folding {
     /// Prepares for other output.
     pub(super) fn end(&mut self, out: &mut Vec<u8>) {
         self.close_line(out);
-        self.seen.clear();
+        if !self.style.is_compact() || self.seen.len() == NAMES_MAX {
+            self.seen.clear();
+        }
     }
 
     fn close_line(&mut self, out: &mut Vec<u8>) {
@@ -108,29 +114,55 @@ impl Folding {
         }
     }
 
+    /// Returns the open line. The compact style leaves out the earliest familiar requests.
     fn summary(&self) -> String {
-        let is_compact = self.style.is_compact();
-        let mut text = String::from(if is_compact { "" } else { "again: " });
-        let mut last_origin = None;
-        for open in &self.open_line {
-            let parts = open.line.split_at_checked(open.origin_bytes);
-            let (origin, method) = parts.unwrap_or(("", &open.line));
-            if last_origin.is_some() {
-                text.push_str(SEPARATOR);
+        let fits = |text: &str| text.chars().count() <= WIDTH_MAX;
+        let mut text = self.text_of(|_, _| true);
+        for first_shown in 1..=self.open_line.len() {
+            if fits(&text) || !self.style.is_compact() {
+                break;
             }
-            if last_origin.replace(origin) != Some(origin) || !is_compact {
-                text.push_str(origin);
-            }
-            text.push_str(method);
-            if open.count > 1 || !is_compact {
-                let _ = write!(text, " ×{}", open.count);
-            }
+            text = self.text_of(|index, open| open.is_new || index >= first_shown);
         }
 
-        if text.chars().count() > WIDTH_MAX {
-            return text.chars().take(WIDTH_MAX - 1).chain(['…']).collect();
+        if fits(&text) {
+            return text;
         }
-        text
+        text.chars().take(WIDTH_MAX - 1).chain(['…']).collect()
+    }
+
+    /// Lists the requests that `is_shown` selects, after the number of the others.
+    fn text_of(&self, is_shown: impl Fn(usize, &Counted) -> bool) -> String {
+        let is_compact = self.style.is_compact();
+        let mut items = Vec::new();
+        let mut left_out = 0;
+        let mut last_origin = None;
+        for (index, open) in self.open_line.iter().enumerate() {
+            if !is_shown(index, open) {
+                left_out += open.count;
+                continue;
+            }
+
+            let parts = open.line.split_at_checked(open.origin_bytes);
+            let (origin, method) = parts.unwrap_or(("", &open.line));
+            let repeats_origin = last_origin.replace(origin) == Some(origin);
+            let name = if is_compact && repeats_origin {
+                method
+            } else {
+                &open.line
+            };
+            items.push(match open.count {
+                1 if is_compact => name.to_owned(),
+                count => format!("{name} ×{count}"),
+            });
+        }
+
+        let items = items.join(SEPARATOR);
+        match left_out {
+            _ if !is_compact => format!("again: {items}"),
+            0 => items,
+            count => format!("(+{count}) {items}"),
+        }
     }
 }
 
@@ -161,19 +193,23 @@ mod tests {
         let style = Style::choose(crate::ColorChoice::Never, None, true).compact();
         let mut folding = Folding::new(style);
         let mut out = Vec::new();
-        let long = format!("n2 {}", "x".repeat(60));
-        for line in ["n1 a", "n1 b", "n1 a", "n2 a", &long, "n1 a", &long, "n1 a"] {
+        let long = format!("n2 {}", "x".repeat(66));
+        for line in ["n1 a", "n1 b", "n1 a", "n2 a", &long] {
             folding.request(line, 3, &mut out);
         }
         folding.end(&mut out);
+        for line in ["n1 a", "n1 b", "n1 b", "n2 a", &long] {
+            folding.request(line, 3, &mut out);
+        }
 
         let text = String::from_utf8_lossy(&out);
         let shown = text
             .lines()
             .filter_map(|line| line.rsplit(LINE_ANEW).next());
+        let familiar = format!("(+3) n2 a, {}", &long[3..]);
         assert_eq!(
             shown.collect::<Vec<_>>(),
-            ["n1 a ×2, b, n2 a", &format!("{long} ×2, n1 a ×2")]
+            ["n1 a ×2, b, n2 a", &long, &familiar]
         );
     }
 
