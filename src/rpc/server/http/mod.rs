@@ -203,7 +203,7 @@ async fn route(
     let path = request.uri().path();
     let target = Target::of(path, shared);
     let is_chain = match target {
-        Target::Main => path == shared.rpc_path(),
+        Target::Main => path.trim_end_matches('/') == shared.rpc_path().trim_end_matches('/'),
         Target::Branch(_) | Target::Chaos(_) | Target::Instance(_) => true,
         Target::Command(..) | Target::Lease(_) | Target::Unknown => false,
     };

@@ -88,7 +88,12 @@ async fn paths_beside_the_configured_one_take_no_calls() {
     let (_, _, index) = servers.http(1, &get("GET", "/secret")).await;
     let script = index.split('"').find(|part| part.ends_with("/app.js"));
     let script = format!("/{}", script.unwrap());
-    for (path, takes_calls) in [("/secret", true), ("/healthz", false), (&script, false)] {
+    for (path, takes_calls) in [
+        ("/secret", true),
+        ("/secret/", true),
+        ("/healthz", false),
+        (&script, false),
+    ] {
         for method in ["GET", "HEAD"] {
             assert_eq!(servers.http(1, &get(method, path)).await.0, 200, "{path}");
         }
