@@ -92,8 +92,14 @@ impl Banner<'_> {
         printer: &Printer,
     ) {
         let gateway = gateway.map(|address| self.url(address));
+        let mut text = self.text(local, printer.style());
         let failover = self.failover_line(gateway.as_deref(), printer.style());
-        printer.text(self.text(local, printer.style()) + &failover);
+        // Scripts get every line of earlier versions, while a terminal has room for only one.
+        if failover.is_none() || !printer.style().is_compact() {
+            text.push_str("Connect your wallet, your tests or cast to any node.\n");
+        }
+        text.extend(failover);
+        printer.text(text);
 
         let mut started = self.started();
         if let Some(url) = gateway {
@@ -143,20 +149,24 @@ impl Banner<'_> {
     }
 
     /// Names the gateway's URL, or says how to get one.
-    fn failover_line(&self, gateway: Option<&str>, style: Style) -> String {
+    fn failover_line(&self, gateway: Option<&str>, style: Style) -> Option<String> {
         let command = match gateway {
             Some(url) => {
                 let url = style.mark(Mark::Address, url);
-                return format!("The gateway at {url} keeps working when a node fails.\n");
+                return Some(format!(
+                    "Connect to any node, or to {url}, which survives a lost node.\n"
+                ));
             }
-            None if self.config.members.len() < 3 => return String::new(),
+            None if self.config.members.len() < 3 => return None,
             None if self.nodes.len() == self.config.members.len() => "add `--gateway`".to_owned(),
             None => {
                 let command = self.config.node_command().replacen("node", "gateway", 1);
                 format!("run `{command}`")
             }
         };
-        format!("For one URL that survives the loss of a node, {command}.\n")
+        Some(format!(
+            "Connect to any node, or {command} for one URL that survives a lost node.\n"
+        ))
     }
 
     /// Prints the URL of a named chain at the first node.
@@ -205,7 +215,7 @@ impl Banner<'_> {
         is_reachable && is_public && server.anonymous != Anonymous::Cheat
     }
 
-    /// Returns everything but the `Listening on` lines.
+    /// Returns everything before the advice on connecting.
     pub(super) fn text(&self, local: &LocalOptions, style: Style) -> String {
         let mut out = format!("praline {}\n", env!("CARGO_PKG_VERSION"));
         if style.is_watched() {
@@ -273,7 +283,6 @@ impl Banner<'_> {
                 style.mark(Mark::Address, self.url(node.rpc))
             );
         }
-        out.push_str("Connect your wallet, your tests or cast to any node.\n");
         out
     }
 

@@ -165,7 +165,6 @@ Data:            in memory
 Artifacts:       no project found; for names and lines, pass `--artifacts DIR`
 
 To look inside, open http://127.0.0.1:8545 in a browser.
-Connect your wallet, your tests or cast to any node.
 "
     );
     let always = Style::choose(ColorChoice::Always, None, false);

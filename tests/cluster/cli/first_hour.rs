@@ -27,7 +27,8 @@ async fn a_first_start_has_no_warning_and_fits_one_screen() {
         program
             .until_printed("Listening on", usize::from(nodes))
             .await;
-        // A terminal does not get the sections from `Chain ID` to `Nodes`, nor the title `Wallet`.
+        // A terminal does not get the sections from `Chain ID` to `Nodes`, nor the title `Wallet`,
+        // and it gets one line of advice on connecting instead of two.
         let stdout = program.stdout();
         let for_scripts = stdout.lines().skip_while(|line| *line != "Chain ID");
         let for_scripts = for_scripts.take_while(|line| !line.starts_with("Chain ID:"));
@@ -38,7 +39,7 @@ async fn a_first_start_has_no_warning_and_fits_one_screen() {
             banner.partition(|line| line.starts_with("This build is for trying"));
         let is_dev = env!("PRALINE_BUILD_PROFILE") == "debug";
         assert_eq!(slow_build.len(), usize::from(is_dev), "{stdout}");
-        let screen = banner.len() - for_scripts.count() - 3;
+        let screen = banner.len() - for_scripts.count() - 4;
         assert!(screen <= 38 + usize::from(nodes), "{}", program.stdout());
         let url = format!("http://127.0.0.1:{port}");
         let status = run(dir.path(), ["status", "--url", &url]).await;

@@ -78,7 +78,7 @@ Examples:
   praline completions fish > ~/.config/fish/completions/praline.fish";
 
 /// The flags that `praline -h` shows.
-const COMMON: [&str; 21] = [
+const COMMON: [&str; 17] = [
     "nodes",
     "port",
     "gateway",
@@ -91,19 +91,15 @@ const COMMON: [&str; 21] = [
     "artifacts",
     "chain-id",
     "hardfork",
-    "accounts",
-    "mnemonic",
     "block-time",
-    "no-mining",
     "host",
     "data-dir",
     "keep-wallets",
-    "state",
     "verbosity",
 ];
 
 /// The commands that `praline -h` shows.
-const COMMON_COMMANDS: [&str; 6] = ["node", "init", "status", "gateway", "chain", "trace"];
+const COMMON_COMMANDS: [&str; 5] = ["node", "init", "status", "gateway", "trace"];
 
 const COMMON_EXAMPLES: &str = "\
 Examples:

@@ -85,6 +85,8 @@ fn the_short_help_fits_one_screen() {
         "--chains",
         "--coverage",
         "--detach",
+        "--gateway",
+        "--keep-wallets",
         "--data-dir mychain",
     ] {
         assert!(help.contains(wanted), "{wanted}: {help}");
