@@ -351,7 +351,9 @@ fn the_digest_of_a_config_is_the_same_in_every_version() {
             "0x125017441fa86beb288fe0768bfffdc0be2ad676d3caf66721c07755378691bc",
         ),
         (
-            include_str!("../../../chain-config/decentralized-ganache.toml"),
+            // Version 0.9.0 had this file without the clock.
+            &*include_str!("../../../chain-config/decentralized-ganache.toml")
+                .replace("clock = \"genesis\"", ""),
             "0xbb3d4874689de7ca1b2ef378d469c231cc61427c7a06a3f30e70f3c13f10a7fe",
         ),
     ] {

@@ -271,7 +271,7 @@ async fn three_in_one_process_are_one_chain_at_three_ports() {
 }
 
 /// Returns the config of the cluster that Praline replaces, on six other ports.
-fn originals_config(first: u16) -> String {
+pub(super) fn originals_config(first: u16) -> String {
     let mut text = fs::read_to_string("chain-config/decentralized-ganache.toml").unwrap();
     for (step, port) in (first..first + 3).enumerate() {
         text = text.replace(
@@ -345,6 +345,11 @@ async fn the_originals_config_in_three_terminals_without_names() {
         assert_eq!(node.balance(fresh).await, 7);
         let got = node.ask("cluster_get", json!(["greeting"])).await;
         assert!(got == "hello" || got["value"] == "hello", "{got}");
+        let recent = node.ask("cluster_recentValues", json!([])).await;
+        assert_eq!(
+            recent,
+            json!([{"index": got["index"], "key": "greeting", "value": "hello"}])
+        );
     }
     let fourth = run(dir.path(), ["node", "--config", "ganache.toml"]).await;
     assert!(!fourth.status.success(), "there is no fourth slot");

@@ -6,6 +6,7 @@ mod files;
 mod first_hour;
 mod flags;
 mod image;
+mod newcomer;
 mod node_bindings;
 mod operator;
 mod printed_blocks;
