@@ -1,4 +1,4 @@
-// Measures which events real clients lose behind chaos URLs, and prints the table of docs/compatibility.md:
+// Measures which events real clients lose behind chaos URLs, and prints the table of docs/accuracy.md:
 //
 //   npm ci --prefix tests/clients && npm ci --prefix tests/clients/chaos     the second one has Ponder
 //   node tests/clients/chaos/losses.mjs [CLIENT…]                            CLIENT: a part of a row's name

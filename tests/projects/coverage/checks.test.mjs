@@ -24,7 +24,7 @@ const seed = env.PRALINE_COVERAGE_SEED ?? '1';
 /** The percentage of failed checks that must be explained, for a set without its own minimum. */
 const EXPLAINED_MIN = { plain: 90, optimizer: 90, viaIR: 80 };
 /** The percentage of the shown values that the manual claims to be verified, and its sets. */
-const MANUAL = readFileSync(new URL('../../../docs/compatibility.md', import.meta.url), 'utf8');
+const MANUAL = readFileSync(new URL('../../../docs/accuracy.md', import.meta.url), 'utf8');
 const VERIFIED_MIN = Number(/(\d+) % of the named values/.exec(MANUAL)[1]);
 const MANUAL_SETS = ['tokens', 'uniswap', 'morpho', 'solady', 'pools', 'governance', 'accounts'];
 const total = { values: 0, verified: 0 };
