@@ -4,6 +4,7 @@
 // - A block that only starts the node does so, on free ports of 127.0.0.1. These replace the default ones in later blocks.
 // - Other `sh` blocks run in bash, and keep their variables.
 // - A `text` block has whole words of what the block before it printed.
+// - A `log` block has lines that the node prints.
 
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -55,7 +56,7 @@ export async function shellOf(t, { cwd = temporary(t), variables = {} } = {}) {
     return node;
   }
 
-  return { cwd, url, run, serve };
+  return { cwd, port, url, run, serve };
 }
 
 /**
@@ -70,13 +71,16 @@ export async function follow(shell, text) {
     const [file, flags] = [/^\/\/ (\S+\.\w+)\n/.exec(block)?.[1], /^(?:npx praline-node|praline)((?: --.*)?)\n$/.exec(block)?.[1]];
     if (file) {
       mkdirSync(dirname(join(shell.cwd, file)), { recursive: true });
-      writeFileSync(join(shell.cwd, file), block.replaceAll('http://127.0.0.1:8545', shell.url));
+      writeFileSync(join(shell.cwd, file), block.replace(/(?<=127\.0\.0\.1:)854[5-7]/g, (port) => `${shell.port + Number(port) - 8545}`));
     } else if (flags !== undefined) {
       node = await shell.serve(flags.replace('0.0.0.0', '127.0.0.1').split(' ').slice(1));
     } else if (language === 'sh') {
       const { code, output } = await shell.run(block.replace(/\bpraline (token|backup) [^)\n]*/g, '$& --url $URL'));
       assert.equal(code, 0, `${block}\n${output}`);
       printed = output;
+    } else if (language === 'log') {
+      await node.until(new RegExp(block.trim().replace(/[^\w\s]/g, '\\$&'), 'g'));
+      compared++;
     } else {
       assert.equal(language, 'text', block);
       assert.match(printed, new RegExp(`(^|\\s)${block.trim().replace(/[^\w\s]/g, '\\$&')}\\.?,?(\\s|$)`));

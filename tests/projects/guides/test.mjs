@@ -3,7 +3,7 @@
 //   node tests/projects/alone.mjs guides/test.mjs
 
 import assert from 'node:assert/strict';
-import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { root } from '../../clients/lib/serve.mjs';
@@ -15,6 +15,22 @@ const FORGE_STD = {
     abstract contract Script { Vm constant vm = Vm(address(uint160(uint256(keccak256("hevm cheat code"))))); }`,
   'Test.sol': 'abstract contract Test { function assertEq(uint256 a, uint256 b) internal pure { require(a == b); } }',
 };
+
+test('the tutorial, whose link opens the failure', async (t) => {
+  const shell = await shellOf(t, { variables: { FOUNDRY_SOLC: join(root, 'tests/projects/foundry/solc') } });
+  await shell.run('ETH_RPC_URL=$URL');
+  const { node, compared } = await follow(shell, pageOf('tutorial.md'));
+  assert.equal(compared, 2);
+  await node.until(/Debug: /g);
+  const page = await fetch(/Debug: (\S+)/.exec(node.output)[1], { headers: { Accept: 'text/html' } });
+  assert.match(await page.text(), /<title>/);
+});
+
+test('ethers and web3.js', async (t) => {
+  const shell = await shellOf(t);
+  symlinkSync(join(root, 'tests/clients/node_modules'), join(shell.cwd, 'node_modules'));
+  assert.equal((await follow(shell, pageOf('ethers.md'))).compared, 2);
+});
 
 test('Foundry', async (t) => {
   const shell = await shellOf(t, { variables: { FOUNDRY_SOLC: join(root, 'tests/projects/foundry/solc') } });
@@ -77,6 +93,7 @@ const CAUSES = {
   'the token is unknown, or was revoked': 'cast chain-id --rpc-url $URL/t/praline_0',
   'notifications not supported': 'cast rpc eth_subscribe newHeads',
   'header not found': `cast rpc eth_getBalance ${ALICE} 0x99`,
+  'filter not found': 'cast rpc eth_getFilterChanges 0x99',
   'no slot found': `cast rpc anvil_dealERC20 ${ALICE} ${BOB} 5`,
   "is not after the previous block's timestamp": 'cast rpc evm_mine 5',
   'unknown tracer': `cast rpc debug_traceCall {} latest '{"tracer": "{result() { return 1; }, fault() {}}"}'`,
