@@ -187,7 +187,7 @@ install_proxies() {
 
 install_browser() { has_browser || ! may_install || install_packages chromium || may_skip; }
 
-test_kills() { rust_tests --test cluster -- replication::{crashes,majority,writes,membership}:: the_five_minutes_go_as_printed; }
+test_kills() { rust_tests --test cluster -- replication::{crashes,majority,writes,membership}:: manual::readme::; }
 
 test_first_seeds() { rust_tests --test seeds -- no_seed_violates; }
 

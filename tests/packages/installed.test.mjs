@@ -65,15 +65,10 @@ for (const [kind, install] of Object.entries(INSTALLERS)) {
 
     const skip = !hasNamespaces && skipped(`${kind}: README`, 'needs network namespaces');
     test("README's walk-through survives a kill behind the gateway", { skip }, () => {
-      const readme = readFileSync(join(root, 'README.md'), 'utf8');
-      const [, commands, expected] = /## Five minutes.*?```sh\n(.*?)```.*?```text\n(.*?)```/s.exec(
-        readme,
-      );
       const script = `set -e
         ip link set lo up
-        trap 'kill $NODE1 $NODE2 $NODE3 $GATEWAY; wait' EXIT
         PATH=$0:$1:$PATH
-        ${commands}`;
+        bash "$2/tests/cluster/manual/readme.sh" "$2/README.md"`;
 
       const printed = run(
         'unshare',
@@ -83,8 +78,9 @@ for (const [kind, install] of Object.entries(INSTALLERS)) {
         script,
         dirname(praline),
         dirname(foundry('cast')),
+        root,
       );
-      assert.equal(printed.slice(-expected.length), expected);
+      assert.match(printed, /has survived/);
     });
 
     test('`praline browser` runs a cluster in three tabs', async (t) => {

@@ -1,8 +1,11 @@
 //! Runs the commands and snippets of the manual as printed, in network namespaces, because they use the default ports.
 
 use super::tools::{client_tools, path_with, read};
-use crate::harness::skip;
-use std::process::Command;
+use crate::harness::{free_ports, skip};
+use std::{
+    net::{TcpListener, TcpStream},
+    process::{Command, Output},
+};
 
 /// Runs a shell script in an empty directory and a new network namespace, and returns its output. `None`: this
 /// machine lacks namespaces or cast.
@@ -17,7 +20,7 @@ fn runs(script: &str) -> Option<String> {
         return None;
     }
     let script = format!(
-        "set -em\nip link set lo up\ntrap 'kill $(jobs -p) 2>/dev/null; wait' EXIT\n\
+        "set -em\nip link set lo up\ntrap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT\n\
          expect() {{ [[ $2 == \"$1\" ]] || {{ echo \"wanted $1, got $2\"; exit 1; }}; }}\n{script}"
     );
     let dir = tempfile::tempdir().unwrap();
@@ -44,22 +47,68 @@ fn block_after<'a>(text: &'a str, mark: &str, language: &str) -> &'a str {
     block.split("```").next().unwrap_or_default()
 }
 
+const ROOT: &str = env!("CARGO_MANIFEST_DIR");
+
 #[test]
 fn the_five_minutes_go_as_printed() {
-    let (readme, section) = (read("README.md"), "## Five minutes with cast");
-    let commands = block_after(&readme, section, "sh");
-    let wanted = block_after(&readme, section, "text");
-    assert!(wanted.lines().count() >= 4, "{wanted}");
-    let Some(printed) = runs(commands) else {
-        return;
-    };
-    // Only the table of `praline status` comes first, and no banner.
-    let (status, rest) = printed.split_at(printed.len().saturating_sub(wanted.len()));
-    assert_eq!(rest, wanted, "{printed}");
-    assert!(
-        status.starts_with("NODE") && status.lines().count() < 10,
-        "{printed}"
+    let script = format!("bash '{ROOT}/tests/cluster/manual/readme.sh' '{ROOT}/README.md'");
+    if let Some(printed) = runs(&script) {
+        assert!(printed.contains("has survived"), "{printed}");
+    }
+}
+
+#[test]
+fn the_first_script_sends_at_one_node_and_reads_at_another() {
+    let readme = read("README.md");
+    let code = block_after(&readme, "# Praline", "js");
+    let wanted = code.rsplit_once("// ").unwrap().1;
+    let script = format!(
+        "praline >log &\npraline status >status\nln -s '{ROOT}/tests/clients/node_modules' .\n\
+         cat >send.mjs <<'END'\n{code}END\nnode send.mjs\n"
     );
+    if let Some(printed) = runs(&script) {
+        assert_eq!(printed, wanted);
+    }
+}
+
+/// Runs `scripts/cast-example.sh` on these ports, and checks that it leaves nothing behind.
+fn cast_example(port: u16, peer_port: u16) -> Option<Output> {
+    let tools = client_tools()?;
+    let dir = tempfile::tempdir().unwrap();
+    let output = Command::new(format!("{ROOT}/scripts/cast-example.sh"))
+        .env("PATH", path_with(&tools))
+        .env("TMPDIR", dir.path())
+        .env("PORT", port.to_string())
+        .env("PEER_PORT", peer_port.to_string())
+        .output()
+        .unwrap();
+
+    assert_eq!(dir.path().read_dir().unwrap().count(), 0, "{output:?}");
+    for peer_port in peer_port..peer_port + 3 {
+        assert!(TcpStream::connect(("127.0.0.1", peer_port)).is_err());
+    }
+    Some(output)
+}
+
+#[test]
+fn the_cast_example_passes_and_cleans_up() {
+    let port = free_ports(6);
+    if let Some(output) = cast_example(port, port + 3) {
+        let printed = String::from_utf8_lossy(&output.stdout);
+        assert!(output.status.success(), "{output:?}");
+        assert_eq!(printed.matches("ok: ").count(), 8, "{printed}");
+    }
+}
+
+#[test]
+fn the_cast_example_fails_if_another_program_has_its_port() {
+    let port = free_ports(6);
+    let _other_program = TcpListener::bind(("127.0.0.1", port)).unwrap();
+    if let Some(output) = cast_example(port, port + 3) {
+        let printed = String::from_utf8_lossy(&output.stderr);
+        assert!(!output.status.success(), "{output:?}");
+        assert!(printed.contains("node1 did not start"), "{printed}");
+    }
 }
 
 #[test]
