@@ -192,7 +192,8 @@ impl Reporter {
                 parts.push(format!("{name} is back"));
             }
         }
-        if seen.leader.is_some() && seen.leader != self.leader {
+        // A node without a majority may not have noticed yet that its leader is gone.
+        if seen.leader.is_some() && seen.leader != self.leader && self.waiting.is_none() {
             parts.extend(seen.leader.iter().map(|name| format!("{name} leads")));
             self.leader = seen.leader;
         }
