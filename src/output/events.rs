@@ -193,13 +193,14 @@ impl Printer {
                 let gap = if style.is_compact() { "" } else { "\n" };
                 let lines = failure_lines(&mark, &failure, style);
                 let text = format!("{gap}{lines}    {request} {call}{gap}");
+                let subject = match explained {
+                    Some(_) => call.split('(').next().unwrap_or_default(),
+                    None => method,
+                };
                 self.failure(
                     text,
                     link.into_iter().chain([key]).collect(),
-                    format!(
-                        "✗ the same failure in {}",
-                        call.split('(').next().unwrap_or_default()
-                    ),
+                    format!("✗ the same failure in {subject}"),
                 );
             }
             Format::Text => {

@@ -161,7 +161,7 @@ impl Folding {
         match left_out {
             _ if !is_compact => format!("again: {items}"),
             0 => items,
-            count => format!("(+{count}) {items}"),
+            count => format!("({count} more) {items}"),
         }
     }
 }
@@ -193,7 +193,7 @@ mod tests {
         let style = Style::choose(crate::ColorChoice::Never, None, true).compact();
         let mut folding = Folding::new(style);
         let mut out = Vec::new();
-        let long = format!("n2 {}", "x".repeat(66));
+        let long = format!("n2 {}", "x".repeat(63));
         for line in ["n1 a", "n1 b", "n1 a", "n2 a", &long] {
             folding.request(line, 3, &mut out);
         }
@@ -206,7 +206,7 @@ mod tests {
         let shown = text
             .lines()
             .filter_map(|line| line.rsplit(LINE_ANEW).next());
-        let familiar = format!("(+3) n2 a, {}", &long[3..]);
+        let familiar = format!("(3 more) n2 a, {}", &long[3..]);
         assert_eq!(
             shown.collect::<Vec<_>>(),
             ["n1 a ×2, b, n2 a", &long, &familiar]
