@@ -44,7 +44,8 @@ start_node() {
 # Waits for the node's own word, because another program could answer at its port.
 wait_for_node() {
     until grep -q '^Listening on' "$dir/$1.log"; do
-        kill -0 "$(cat "$dir/$1.pid")" 2>/dev/null || fail "$1 did not start: $(cat "$dir/$1.log")"
+        kill -0 "$(cat "$dir/$1.pid")" 2>/dev/null ||
+            fail "$1 did not start; PORT and PEER_PORT choose other ports. $(cat "$dir/$1.log")"
         sleep 0.1
     done
     praline status --url "$(url_of "$1")" >/dev/null

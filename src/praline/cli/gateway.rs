@@ -116,7 +116,9 @@ fn cannot_listen(
 ) -> CliError {
     CliError::Flag {
         flag,
-        reason: format!("the gateway cannot listen on {address}: {problem}; choose another port"),
+        reason: format!(
+            "the gateway cannot listen on {address}: {problem}; stop the program that uses it, or choose another port"
+        ),
     }
 }
 

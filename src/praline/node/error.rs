@@ -163,8 +163,8 @@ pub enum NodeError {
     },
     /// The chain in the directory differs from the config.
     #[error(
-        "the chain in `{}` was made with {what} {made}, and {config} asks for {asked}: ask for the same. \
-         That value may also come from a flag or an environment variable. {}",
+        "the chain in `{}` was made with {what} {made}, and {config} asks for {asked}. To continue \
+         that chain, use the config, flags and variables that it was made with. {}",
         path.display(), other_ways(path)
     )]
     OtherChain {

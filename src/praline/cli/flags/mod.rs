@@ -64,7 +64,7 @@ const NODE_EXAMPLES: &str = "\
 Examples:
   praline node                        start the first node that is not running
   praline node --node node2           start a specific node
-  praline node --config lab.toml --node b --host 0.0.0.0 --peer-host 0.0.0.0
+  praline node -c lab.toml --node node2 --host 0.0.0.0 --peer-host 0.0.0.0
                                       start a node for other machines to reach
 
 Set the chain's options in the config file, because all nodes must agree on
