@@ -12,6 +12,7 @@ use super::{
 };
 use crate::{
     Cause, Narrative, cause::OUT_OF_GAS, code_map::Span, coverage::runs::statements_around,
+    syntax::tokens,
 };
 use alloy::primitives::{U256, hex};
 use praline_chain::evm::trace::{
@@ -88,7 +89,8 @@ fn has_decided<'a>(site: &Site<'a>, decision: Option<&Decision<'a>>, call: usize
     {
         let is_handler = |guard: &Span<'a>| match first_word(guard.text()) {
             "try" => {
-                guard.source.text[guard.bytes.start..revert.bytes.start].contains("catch")
+                let before = &guard.source.text[guard.bytes.start..revert.bytes.start];
+                tokens(before).any(|(_, word)| word == "catch")
                     && !list[call + 1..].iter().any(begins_frame)
             }
             "if" => site
@@ -101,11 +103,7 @@ fn has_decided<'a>(site: &Site<'a>, decision: Option<&Decision<'a>>, call: usize
         }
 
         // With viaIR, a `try` looks like the check of a `revert` that follows it in any case.
-        let before = &revert.source.text[..revert.bytes.start];
-        let function = before.rsplit("function ").next().unwrap_or_default();
-        let since_try = function.split_once("try ").map(|(_, rest)| rest);
-        let may_return = |text: &str| text.replace("returns", "").contains("return");
-        if guards.is_empty() && since_try.is_some_and(|text| !may_return(text)) {
+        if guards.is_empty() && always_follows_try(&revert.source.text[..revert.bytes.start]) {
             return false;
         }
     }
@@ -125,9 +123,7 @@ fn has_decided<'a>(site: &Site<'a>, decision: Option<&Decision<'a>>, call: usize
         .as_deref()
         .is_some_and(|text| first_word(text) == "if");
     let has_alternatives = decision.condition.as_ref().is_some_and(|condition| {
-        !condition
-            .text()
-            .contains(if is_guard { "||" } else { "&&" })
+        !has_doubled_sign(condition.text(), if is_guard { "|" } else { "&" })
     });
     tests_call(decision.jump)
         || (has_alternatives
@@ -139,6 +135,30 @@ fn has_decided<'a>(site: &Site<'a>, decision: Option<&Decision<'a>>, call: usize
             .jumps_before(decision.jump)
             .take(8)
             .any(|jump| skips_to(site, jump, decision.jump) && tests_call(jump))
+}
+
+/// Returns whether the text ends in a function that has a `try`, and no `return` after it.
+fn always_follows_try(text: &str) -> bool {
+    let mut has_try = false;
+    let mut may_return = false;
+    for (_, word) in tokens(text) {
+        match word {
+            "function" => {
+                has_try = false;
+                may_return = false;
+            }
+            "try" => has_try = true,
+            "return" => may_return |= has_try,
+            _ => {}
+        }
+    }
+    has_try && !may_return
+}
+
+/// Returns whether an expression has an operator such as `&&`, each half of which is a token.
+fn has_doubled_sign(expression: &str, sign: &str) -> bool {
+    let mut pairs = tokens(expression).zip(tokens(expression).skip(1));
+    pairs.any(|((_, first), (_, second))| first == sign && second == sign)
 }
 
 fn begins_frame(operation: &Operation) -> bool {
@@ -257,4 +277,32 @@ pub(super) fn missing_function(site: &Site<'_>) -> Option<Check> {
         values: vec![value],
         ..Check::default()
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_code_decides_whether_a_revert_always_follows_a_try() {
+        for (body, follows) in [
+            ("try a.f() returns (uint x) {} catch {}", true),
+            ("try a.f() {} catch {} // We do not return here.\n", true),
+            ("try a.f() {} catch { emit E('return'); }", true),
+            ("if (x) return; try a.f() {} catch {}", true),
+            ("try a.f() { return; } catch {}", false),
+            ("if (ok) return; // The registry has refused.\n", false),
+            ("Entry entry = first;", false),
+            ("try a.f() {} catch {} } function g() public {", false),
+        ] {
+            let text = format!("function f() public {{ {body} ");
+            assert_eq!(always_follows_try(&text), follows, "{body}");
+        }
+    }
+
+    #[test]
+    fn a_comment_or_a_string_is_no_operator() {
+        assert!(has_doubled_sign("a && b", "&"));
+        assert!(!has_doubled_sign("a & 1 == f('&&') /* && b */", "&"));
+    }
 }
