@@ -12,7 +12,7 @@ cp ../../Cargo.lock .
 seconds=${1:-600}
 shift || true
 [[ $# -gt 0 ]] || set -- corpus/*
-# Without unsafe code here no sanitizer is needed, so a stable compiler is enough.
+# The targets have no unsafe code, so no sanitizer is needed, and a stable compiler is enough.
 for target in "${@#corpus/}"; do
     echo "=== $target"
     mkdir -p "target/found/$target"

@@ -3,7 +3,6 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    praline_allocator::release_regularly();
     #[cfg(target_os = "linux")]
     if [rlimit::Resource::DATA, rlimit::Resource::AS]
         .iter()
@@ -15,5 +14,6 @@ fn main() -> ExitCode {
     {
         praline_allocator::map_sparingly();
     }
+    praline_allocator::release_regularly();
     praline::cli::main()
 }

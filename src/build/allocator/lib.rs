@@ -16,10 +16,23 @@ const INTERVAL: Duration = Duration::from_millis(500);
 /// Makes the allocator map further memory in small arenas, because a `ulimit` also counts their
 /// unused parts. Large objects get their own mappings, which end with them. Small ones must stay in
 /// arenas, because free space in other mappings is hardly reused.
+///
+/// Call it before any thread starts.
 pub fn map_sparingly() {
     // Both are in KiB.
     mimalloc::option_set(mimalloc::sys::mi_option_arena_reserve, 32 << 10);
     mimalloc::option_set(mimalloc::sys::mi_option_arena_max_object_size, 4 << 10);
+    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    share_one_glibc_arena();
+}
+
+/// Keeps glibc from reserving 64 MiB of address space for each thread, which `ulimit -v` counts.
+/// Only the C library's own small allocations go there, so the threads hardly compete for it.
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+#[allow(unsafe_code, reason = "no library wraps this call")]
+fn share_one_glibc_arena() {
+    // SAFETY: `mallopt` takes two integers, and the program has only one thread at this point.
+    unsafe { libc::mallopt(libc::M_ARENA_MAX, 1) };
 }
 
 /// Lets an idle process shrink. By itself, mimalloc returns free pages only while it is busy.

@@ -1,6 +1,8 @@
 //! Fills a node that may use 384 MiB in each way that a client can, and expects a refusal instead of an abort.
 
-use crate::harness::{Cluster, Connection, Options, Running, eventually, network::DEV, run};
+use crate::harness::{
+    Cluster, Connection, Options, Running, eventually, lacks_linux, network::DEV, run,
+};
 use alloy::primitives::{B256, keccak256};
 use serde_json::{Value, json};
 
@@ -51,6 +53,27 @@ async fn fill_snapshots(chain: &mut Connection) -> String {
         }
     }
     panic!("all snapshots were accepted");
+}
+
+#[tokio::test]
+async fn three_nodes_trace_a_long_call_within_a_limit_on_their_address_space() {
+    if lacks_linux("a limit on the address space") {
+        return;
+    }
+    let dir = tempfile::tempdir().unwrap();
+    let limited = ["sh", "-c", r#"ulimit -v 1048576; exec "$@""#, "sh"].map(str::to_owned);
+    let mut cluster = Running::start_through(&limited, dir.path(), 3, &[]).await;
+    // Counts down from 20,000, and then reverts.
+    let code = "0x614e205b60019003806003575f5ffd";
+    cluster.ask("anvil_setCode", json!([REWRITER, code])).await;
+
+    let call = json!({"to": REWRITER});
+    for node in &mut cluster.nodes {
+        node.call("eth_call", json!([call])).await.unwrap_err();
+        let trace = node.ask("debug_traceCall", json!([call, "latest"])).await;
+        assert!(trace["structLogs"].as_array().unwrap().len() > 100_000);
+    }
+    cluster.stop().await;
 }
 
 async fn created(node: &mut Running, kind: &str) -> Connection {
