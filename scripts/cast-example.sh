@@ -20,7 +20,9 @@ fail() {
 
 # check DESCRIPTION EXPECTED ACTUAL
 check() {
-    [ -n "$2" ] && [ "$2" = "$3" ] || fail "$1: expected '$2', got '$3'"
+    if [ -z "$2" ] || [ "$2" != "$3" ]; then
+        fail "$1: expected '$2', got '$3'"
+    fi
     echo "ok: $1"
 }
 
