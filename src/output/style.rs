@@ -20,10 +20,19 @@ pub enum ColorChoice {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Style {
     is_colored: bool,
-    is_piped: bool,
-    /// Whether a person watches a terminal. The default style assumes neither that nor a pipe.
-    is_watched: bool,
+    reader: Reader,
     is_compact: bool,
+}
+
+/// Who reads the output.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Reader {
+    #[default]
+    Unknown,
+    /// A program, through a pipe or a file.
+    Program,
+    /// A person, at a terminal.
+    Person,
 }
 
 /// The weight of a text.
@@ -76,8 +85,11 @@ impl Style {
         };
         Self {
             is_colored,
-            is_piped: !is_terminal,
-            is_watched: is_terminal,
+            reader: if is_terminal {
+                Reader::Person
+            } else {
+                Reader::Program
+            },
             is_compact: false,
         }
     }
@@ -87,7 +99,7 @@ impl Style {
     #[must_use]
     pub fn compact(self) -> Self {
         Self {
-            is_compact: self.is_watched,
+            is_compact: self.is_watched(),
             ..self
         }
     }
@@ -106,19 +118,19 @@ impl Style {
     /// Returns whether the text goes to a pipe or a file instead of a terminal.
     #[doc(hidden)]
     pub fn is_piped(self) -> bool {
-        self.is_piped
+        self.reader == Reader::Program
     }
 
     /// Returns whether lines may be arranged for a reader, because no tool parses them.
     #[doc(hidden)]
     pub fn is_watched(self) -> bool {
-        self.is_watched
+        self.reader == Reader::Person
     }
 
     /// Marks a text for a person who watches a coloured terminal.
     #[doc(hidden)]
     pub fn mark(self, mark: Mark, text: impl Display) -> String {
-        if self.is_colored && self.is_watched {
+        if self.is_colored && self.is_watched() {
             format!("\u{1b}[{}m{text}\u{1b}[0m", mark.code())
         } else {
             text.to_string()
@@ -127,8 +139,11 @@ impl Style {
 
     /// Returns the style of standard error, which may be redirected by itself.
     pub(super) fn of_stderr(self) -> Self {
+        if std::io::stderr().is_terminal() {
+            return self;
+        }
         Self {
-            is_watched: self.is_watched && std::io::stderr().is_terminal(),
+            reader: Reader::Program,
             ..self
         }
     }
