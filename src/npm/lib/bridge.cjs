@@ -3,9 +3,7 @@
 'use strict';
 
 const { randomUUID } = require('node:crypto');
-const { once } = require('node:events');
-const http = require('node:http');
-const { json } = require('node:stream/consumers');
+const { Job } = require('./network.cjs');
 
 /** @typedef {{id?: unknown, method: string, params?: unknown}} Call */
 /** @typedef {{request(call: {method: string, params?: unknown}): Promise<unknown>}} Provider */
@@ -52,22 +50,25 @@ async function answer(provider, { id, method, params }) {
 async function bridge(given) {
   const provider = withRequest(given);
   const path = `/${randomUUID()}`;
-  const server = http.createServer(async (request, response) => {
-    if (request.url !== path) return void response.writeHead(404).end();
+
+  /** @type {(request: {number: number, body: string}) => Promise<void>} */
+  async function request({ number, body }) {
     try {
-      const body = /** @type {Call | Call[]} */ (await json(request));
-      const result = await (Array.isArray(body) ? Promise.all(body.map((call) => answer(provider, call))) : answer(provider, body));
-      const text = JSON.stringify(result);
-      response.writeHead(200, { 'content-type': 'application/json' }).end(text);
+      const calls = /** @type {Call | Call[]} */ (JSON.parse(body));
+      const result = await (Array.isArray(calls) ? Promise.all(calls.map((call) => answer(provider, call))) : answer(provider, calls));
+      server.send('respond', { number, status: 200, text: JSON.stringify(result) });
     } catch {
-      response.writeHead(400).end();
+      server.send('respond', { number, status: 400 });
     }
-  });
-  server.on('connection', (socket) => socket.unref());
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  server.unref();
-  const { port } = /** @type {import('node:net').AddressInfo} */ (server.address());
-  return { url: `http://127.0.0.1:${port}${path}`, stop: () => server.close().closeAllConnections() };
+  }
+
+  /** @type {Job} */
+  let server;
+  const { port } = await new Promise((open, reject) => {
+    const end = (/** @type {string} */ reason) => reject(new Error(`praline cannot listen: ${reason}`));
+    server = new Job('serve', path, { open, request, end });
+  }).finally(() => server?.hold(false));
+  return { url: `http://127.0.0.1:${port}${path}`, stop: () => server.send('close') };
 }
 
 module.exports = { bridge };

@@ -8,6 +8,7 @@ const { bridge } = require('./bridge.cjs');
 const { storageFlags } = require('./branch-flags.cjs');
 const { configText, keepClock, makeKeys, recall, remember } = require('./config.cjs');
 const { defaultsBeside, flagValue, isGanache, isLikeGanache } = require('./defaults.cjs');
+const { post, startThread } = require('./network.cjs');
 const { NodeProcess, makeFolder, removeFolder } = require('./node-process.cjs');
 const { GANACHE_OPTIONS, OptionError, readOptions } = require('./options.cjs');
 const { Provider } = require('./provider.cjs');
@@ -70,7 +71,7 @@ async function applyAfterStart(address, accounts, { local: { coinbase, dbPath },
   if (config.fork?.url && config.chain?.clock && !dbPath && !isLikeGanache(flags)) calls.push(['evm_setTime', Number(config.chain.genesis_timestamp)]);
   for (const [method, ...params] of calls) {
     const body = JSON.stringify({ jsonrpc: '2.0', id: 1, method, params });
-    const { error } = await (await fetch(`http://${address}`, { method: 'POST', body })).json();
+    const { error } = JSON.parse((await post(`http://${address}`, body)).text);
     if (error) throw new Error(`praline cannot start: ${method}: ${error.message}`);
   }
 }
@@ -137,7 +138,7 @@ class Chain {
   options() {
     if (!isLikeGanache(this.read.flags)) return nested(this.read.flat);
     const defaults = GANACHE_OPTIONS.filter((row) => row.default !== undefined).map((row) => [row.name, row.default]);
-    const options = nested([...structuredClone(defaults), ...this.read.flat]);
+    const options = nested([...JSON.parse(JSON.stringify(defaults)), ...this.read.flat]);
     options.wallet.totalAccounts = Number(this.read.config.accounts?.count ?? options.wallet.totalAccounts) + this.read.accounts.length;
     if (this.hasStarted) options.wallet.mnemonic ??= this.mnemonic;
     return options;
@@ -183,6 +184,7 @@ function privateProvider(options, habits) {
   const made = chain.makeProvider();
   // As in ganache, the node starts at once; if that fails, the first request rejects.
   chain.start().catch(() => {});
+  startThread();
   return made;
 }
 

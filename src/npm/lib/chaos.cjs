@@ -2,6 +2,7 @@
 
 'use strict';
 
+const { post } = require('./network.cjs');
 const { ProviderRpcError } = require('./provider.cjs');
 
 /** @typedef {(method: string, ...params: unknown[]) => Promise<any>} Call */
@@ -28,9 +29,9 @@ function callerOf(node) {
   }
   return async (method, ...params) => {
     const body = JSON.stringify({ jsonrpc: '2.0', id: 1, method, params }, withQuantities);
-    const response = await fetch(node, { method: 'POST', body });
-    if (!response.ok) throw new Error(`praline: ${method}: status ${response.status}: ${await response.text()}`);
-    const { result, error } = /** @type {any} */ (await response.json());
+    const { status, text } = await post(node, body);
+    if (status !== 200) throw new Error(`praline: ${method}: status ${status}: ${text}`);
+    const { result, error } = JSON.parse(text);
     if (error) throw new ProviderRpcError(error);
     return result;
   };

@@ -6,12 +6,12 @@ const { EventEmitter } = require('node:events');
 const { writeFileSync } = require('node:fs');
 const net = require('node:net');
 const { join } = require('node:path');
-const { setTimeout: sleep } = require('node:timers/promises');
 const { applyAfterStart, forkProvider, initialAccounts, nested, writeAccountKeys } = require('./chain.cjs');
 const { configText, keepClock, makeKeys, recall, remember } = require('./config.cjs');
 const { NodeProcess, makeFolder, removeFolder } = require('./node-process.cjs');
 const { OptionError, readOptions } = require('./options.cjs');
 const { Provider } = require('./provider.cjs');
+const { now, sleep } = require('./timers.cjs');
 
 const NODES_MAX = 15;
 /** The number of attempts with new ports: another process may take a port between its choice and its use. */
@@ -73,7 +73,7 @@ class Cluster extends EventEmitter {
     const ports = await freePorts(2 * count);
     const { dbPath } = this.#read.local;
     // All nodes must have the same genesis block, so its time is set here and not by each node.
-    const { keys = makeKeys(count), genesisTimestamp = Math.floor(Date.now() / 1000) } = recall(dbPath);
+    const { keys = makeKeys(count), genesisTimestamp = Math.floor(now() / 1000) } = recall(dbPath);
     if (keys.length !== count) throw new OptionError('nodes', `the data in ${dbPath} is that of ${keys.length} nodes`);
     keepClock(this.#read.config, recall(dbPath));
     remember(dbPath, { keys, genesisTimestamp, clock: this.#read.config.chain?.clock });
@@ -112,8 +112,8 @@ class Cluster extends EventEmitter {
   /** Members create the chains of their config in the background, when they have a leader. */
   async #awaitChains() {
     let missing = (this.#read.config.cluster?.chains ?? []).map((chain) => chain.split('@')[0]);
-    for (const end = Date.now() + CHAINS_LIMIT_MS; missing.length > 0; ) {
-      if (Date.now() > end) throw new Error(`praline cannot start: it has not created ${missing.join(', ')}; check \`networks\``);
+    for (const end = now() + CHAINS_LIMIT_MS; missing.length > 0; ) {
+      if (now() > end) throw new Error(`praline cannot start: it has not created ${missing.join(', ')}; check \`networks\``);
       const listed = await this.providers[0].listChains();
       missing = missing.filter((name) => !listed.some((chain) => chain.name === name));
       if (missing.length > 0) await sleep(20);

@@ -5,7 +5,7 @@
 
 'use strict';
 
-const { setImmediate: nextTurn } = require('node:timers/promises');
+const { nextTurn } = require('./timers.cjs');
 
 /** The methods that can mine. Those that wait for a receipt are left out, because they could delay events for long. */
 const WRITES =

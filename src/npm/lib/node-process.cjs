@@ -12,6 +12,7 @@ const { join } = require('node:path');
 const { binary } = require('./binary.cjs');
 const { OutputMarks } = require('./output-marks.cjs');
 const { splitSecrets } = require('./secrets.cjs');
+const { clearTimeout, now, setTimeout } = require('./timers.cjs');
 
 /** The time after which a process that does not stop is killed. */
 const STOP_LIMIT_MS = 5000;
@@ -21,6 +22,8 @@ const DUMP_LIMIT_MS = 600_000;
 const START_LIMIT_MS = 30_000;
 /** The time for which the removal of a busy folder is tried. */
 const REMOVE_LIMIT_MS = 5000;
+/** The time for which the pipes of an ended process may stay open. Under a fake `process.nextTick`, they never close. */
+const PIPES_LIMIT_MS = 200;
 
 /** Blocks the event loop. */
 const pause = (ms) => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
@@ -41,12 +44,12 @@ function makeFolder() {
 
 function removeFolder(folder) {
   // On Windows, a killed process holds its working directory a moment longer. Node 20's own retries skip that error.
-  for (const end = Date.now() + REMOVE_LIMIT_MS; ; pause(20)) {
+  for (const end = now() + REMOVE_LIMIT_MS; ; pause(20)) {
     try {
       rmSync(folder, { recursive: true, force: true });
       break;
     } catch (error) {
-      if (!['EBUSY', 'EPERM', 'ENOTEMPTY'].includes(error.code) || Date.now() > end) throw error;
+      if (!['EBUSY', 'EPERM', 'ENOTEMPTY'].includes(error.code) || now() > end) throw error;
     }
   }
   folders.delete(folder);
@@ -84,14 +87,16 @@ class NodeProcess {
     });
     /** Resolves when the process ends: `{code, signal, errors}`. */
     this.ended = new Promise((resolve) => {
-      this.child.once('error', (error) => {
+      let timer;
+      const end = (code, signal, said = errors.trim()) => {
+        clearTimeout(timer);
         running.delete(this.child);
-        resolve({ code: null, signal: null, errors: error.message });
-      });
-      this.child.once('close', (code, signal) => {
-        running.delete(this.child);
-        resolve({ code, signal, errors: errors.trim() });
-      });
+        resolve({ code, signal, errors: said });
+      };
+      this.child.once('error', (error) => end(null, null, error.message));
+      this.child.once('exit', (code, signal) => (timer = setTimeout(() => end(code, signal), PIPES_LIMIT_MS)));
+      this.child.once('close', end);
+      if (this.child.pid === undefined) timer = setTimeout(() => end(null, null, `cannot run ${binary()}`), PIPES_LIMIT_MS);
     });
     /** Resolves to the RPC address, `127.0.0.1:8545`, when clients can connect. Rejects if the process ends before. */
     this.started = new Promise((resolve, reject) => {
@@ -127,12 +132,13 @@ class NodeProcess {
 
   /** Sets whether the process keeps this program running. */
   hold(isHeld) {
-    for (const part of [this.child, this.child.stdin, this.child.stdout, this.child.stderr]) part[isHeld ? 'ref' : 'unref']();
+    // Under Bun, the input has no such methods.
+    for (const part of [this.child, this.child.stdin, this.child.stdout, this.child.stderr]) part[isHeld ? 'ref' : 'unref']?.();
   }
 
   /** Returns the accounts and the chain that the node has written. Blocks the event loop until the node has started. */
   startedSync() {
-    for (const end = Date.now() + START_LIMIT_MS; Date.now() < end; pause(5)) {
+    for (const end = now() + START_LIMIT_MS; now() < end; pause(5)) {
       try {
         return JSON.parse(readFileSync(this.accountsFile, 'utf8'));
       } catch {

@@ -3,8 +3,7 @@
 
 'use strict';
 
-// A test may replace the global timers with fake ones.
-const { clearTimeout, setTimeout } = require('node:timers');
+const { clearTimeout, setTimeout } = require('./timers.cjs');
 
 const MARK = 'praline-mark ';
 /** A node drops lines that are not read in time, and the mark may be one of them. */

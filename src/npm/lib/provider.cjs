@@ -6,12 +6,13 @@
 
 'use strict';
 
-const { setTimeout: delay } = require('node:timers/promises');
-const WebSocket = require('ws');
+const { isUint8Array } = require('node:util').types;
 const { Emitter } = require('./emitter.cjs');
 const { EventOrder, WRITES } = require('./event-order.cjs');
 const { MissedHeads } = require('./missed-heads.cjs');
+const { socketInThread } = require('./network.cjs');
 const { OptionError } = require('./options.cjs');
+const { setTimeout } = require('./timers.cjs');
 const { VmEvents } = require('./vm/events.cjs');
 
 /** EIP-1193: disconnected from all chains. */
@@ -37,35 +38,58 @@ function emitError(emitter, error) {
 function toParameter(key, converted) {
   const value = this[key];
   if (typeof value === 'bigint') return value < 0n ? String(value) : `0x${value.toString(16)}`;
-  if (value instanceof Uint8Array) return `0x${Buffer.from(value).toString('hex')}`;
+  if (typeof value !== 'object') return converted;
+  // Under Jest's jsdom, a `Buffer` is no instance of the global `Uint8Array`.
+  if (isUint8Array(value)) return `0x${Buffer.from(value).toString('hex')}`;
   return value instanceof Date ? value.getTime() : converted;
 }
 
 class Connection {
-  constructor(socket, onNotification) {
-    this.socket = socket;
+  /** @param listeners `onNotification`, `onError` and `onClose`, which are called only after `opened` */
+  constructor(openSocket, address, origin, { onNotification, onError, onClose }) {
     this.pending = new Map();
     this.lastId = 0;
     this.awaitedEvents = 0;
-    socket.on('message', (data) => {
-      const message = JSON.parse(data.toString());
-      if (message.method !== undefined) return onNotification(message);
-      const settle = this.pending.get(message.id);
-      this.pending.delete(message.id);
-      this.rest();
-      settle?.resolve(message);
+    this.opened = new Promise((resolve, reject) => {
+      let isOpen = false;
+      const refuse = (reason) => {
+        const message = `no connection to the node at ${address.replace(/\/secret\/\w+/, '')}: ${reason}`;
+        reject(new ProviderRpcError({ code: DISCONNECTED, message }));
+      };
+      const listeners = {
+        open() {
+          isOpen = true;
+          resolve();
+        },
+        message: (text) => this.receive(JSON.parse(text), onNotification),
+        error: (reason) => (isOpen ? onError(new Error(reason)) : refuse(reason)),
+        end: (reason) => {
+          this.fail(reason);
+          if (isOpen) onClose(reason);
+          else refuse(reason);
+        },
+      };
+      this.socket = openSocket({ url: `ws://${address}`, origin }, listeners);
     });
+  }
+
+  receive(message, onNotification) {
+    if (message.method !== undefined) return onNotification(message);
+    const settle = this.pending.get(message.id);
+    this.pending.delete(message.id);
+    this.rest();
+    settle?.resolve(message);
   }
 
   /** An idle connection does not keep Node running. */
   rest() {
-    if (this.pending.size + this.awaitedEvents === 0) this.socket._socket?.unref();
+    if (this.pending.size + this.awaitedEvents === 0) this.socket.hold(false);
   }
 
   /** Keeps Node running until an event has come, and returns it. */
   async holdFor(event) {
     this.awaitedEvents++;
-    this.socket._socket?.ref();
+    this.socket.hold(true);
     try {
       return await event;
     } finally {
@@ -81,16 +105,25 @@ class Connection {
       // A request that cannot be serialized must not stay pending, because that would keep Node running.
       const text = JSON.stringify({ jsonrpc: '2.0', id, method, params }, toParameter);
       this.pending.set(id, { resolve, reject });
-      this.socket._socket?.ref();
-      this.socket.send(text, (error) => error && this.fail(error.message));
+      if (this.endReason !== undefined) return this.fail(this.endReason);
+      this.socket.hold(true);
+      this.socket.send('send', text);
     });
   }
 
   fail(reason) {
+    this.endReason = reason;
     for (const { reject } of this.pending.values()) {
       reject(new ProviderRpcError({ code: DISCONNECTED, message: `the connection to the node is closed: ${reason}` }));
     }
     this.pending.clear();
+    this.onEnd?.();
+  }
+
+  close() {
+    if (this.endReason !== undefined) return undefined;
+    this.socket.send('close');
+    return (this.closed ??= this.holdFor(new Promise((resolve) => (this.onEnd = resolve))));
   }
 }
 
@@ -106,8 +139,9 @@ class Provider extends Emitter {
    * @param logged returns a promise that resolves when the logger has the node's lines so far
    * @param hasBufferStack whether the stack of a step has buffers, as in ganache's older versions
    * @param origin the `Origin` header of the socket
+   * @param openSocket has the form of `socketInThread`
    */
-  constructor({ start, stop, options, initialAccounts, delaysEvents = true, isLikeGanache = false, hasBufferStack = false, isSequential = false, logged = async () => {}, origin = '' }) {
+  constructor({ start, stop, options, initialAccounts, delaysEvents = true, isLikeGanache = false, hasBufferStack = false, isSequential = false, logged = async () => {}, origin = '', openSocket = socketInThread }) {
     super();
     Object.assign(this, { _start: start, _stop: stop, _options: options, _initialAccounts: initialAccounts });
     this._connection = undefined;
@@ -119,6 +153,7 @@ class Provider extends Emitter {
     this._isSequential = isSequential;
     this._logged = logged;
     this._origin = origin;
+    this._openSocket = openSocket;
     this._lastWrite = undefined;
     // Programs pass this method on without its object.
     this.disconnect = this.disconnect.bind(this);
@@ -149,27 +184,16 @@ class Provider extends Emitter {
 
   async _open() {
     const address = await this._start();
-    const socket = new WebSocket(`ws://${address}`, { perMessageDeflate: false, maxPayload: 0, origin: this._origin });
-    await new Promise((resolve, reject) => {
-      socket.once('open', resolve);
-      socket.once('error', (error) => {
-        reject(
-          new ProviderRpcError({ code: DISCONNECTED, message: `no connection to the node at ${address.replace(/\/secret\/\w+/, '')}: ${error.message}` }),
-        );
-      });
+    const connection = new Connection(this._openSocket, address, this._origin, {
+      onNotification: (message) => this._receive(message),
+      onError: (error) => emitError(this, error),
+      onClose: (why) => {
+        this._connection = undefined;
+        this._vmEvents.forgetSubscriptions();
+        this.emit('disconnect', new ProviderRpcError({ code: DISCONNECTED, message: `the node has closed the connection: ${why}` }));
+      },
     });
-    const connection = new Connection(socket, (message) => this._receive(message));
-    socket.on('error', (error) => emitError(this, error));
-    socket.on('close', (code, reason) => {
-      this._connection = undefined;
-      this._vmEvents.forgetSubscriptions();
-      const why = reason.toString() || `code ${code}`;
-      connection.fail(why);
-      this.emit(
-        'disconnect',
-        new ProviderRpcError({ code: DISCONNECTED, message: `the node has closed the connection: ${why}` }),
-      );
-    });
+    await connection.opened;
     const { result } = await connection.exchange('eth_chainId', []);
     connection.rest();
     await this._logged();
@@ -233,7 +257,7 @@ class Provider extends Emitter {
     const connection = await this._connect();
     const response = await connection.exchange(method, params);
     connection.hasSubscribed ||= method === 'eth_subscribe';
-    if (connection.hasSubscribed && WRITES.test(method)) connection.holdFor(delay(LATE_EVENTS_MS, undefined, { ref: false }));
+    if (connection.hasSubscribed && WRITES.test(method)) connection.holdFor(new Promise((resolve) => setTimeout(resolve, LATE_EVENTS_MS).unref()));
     await this._logged();
     if (response.error) throw this._error(response.error, method);
     return response.result;
@@ -377,14 +401,7 @@ class Provider extends Emitter {
 
   async _closeSocket() {
     const connection = await this._connection?.catch(() => undefined);
-    if (connection) {
-      const closed = new Promise((resolve) => connection.socket.once('close', resolve));
-      connection.socket._socket?.ref();
-      connection.socket.close(1000);
-      const timer = setTimeout(() => connection.socket.terminate(), 1000);
-      await closed;
-      clearTimeout(timer);
-    }
+    await connection?.close();
   }
 }
 

@@ -9,6 +9,7 @@ const { once } = require('node:events');
 const http = require('node:http');
 const net = require('node:net');
 const { Transform } = require('node:stream');
+const { connect } = require('./network.cjs');
 
 const LOOPBACK = new net.BlockList();
 LOOPBACK.addSubnet('127.0.0.0', 8);
@@ -92,7 +93,7 @@ async function relay(started, port, host, logged) {
     const node = await target;
     if (!node || client.destroyed) return void client.destroy();
     const { remoteAddress = '', remoteFamily } = client;
-    if (LOOPBACK.check(remoteAddress, remoteFamily === 'IPv6' ? 'ipv6' : 'ipv4')) join(client, net.connect({ ...node.to, noDelay: true }), logged);
+    if (LOOPBACK.check(remoteAddress, remoteFamily === 'IPv6' ? 'ipv6' : 'ipv4')) join(client, connect(node.to), logged);
     else node.forOthers.emit('connection', client);
   });
   await once(server.listen(port, host), 'listening');

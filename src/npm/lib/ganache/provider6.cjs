@@ -6,6 +6,7 @@
 const { EventEmitter } = require('node:events');
 const { EventOrder, WRITES } = require('../event-order.cjs');
 const { toParameter } = require('../provider.cjs');
+const { nextTick } = require('../timers.cjs');
 
 /**
  * @typedef {InstanceType<typeof import('../provider.cjs').Provider>} Provider
@@ -101,7 +102,7 @@ class Provider6 extends EventEmitter {
           ? [null, answers.map(([, response]) => response)]
           : answers[0];
         // An exception of the callback must not become a rejected promise.
-        process.nextTick(callback, ...outcome);
+        nextTick(callback, ...outcome);
       });
     };
     this.sendAsync = this.send;

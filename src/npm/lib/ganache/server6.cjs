@@ -3,6 +3,7 @@
 'use strict';
 
 const { EventEmitter } = require('node:events');
+const { nextTick } = require('../timers.cjs');
 const { Provider6 } = require('./provider6.cjs');
 
 /**
@@ -55,8 +56,8 @@ class Server6 extends EventEmitter {
         for (const client of port?.clients ?? []) client.destroy();
       });
     this.address = () => inner.address();
-    inner.on('open', () => process.nextTick(() => this.emit('listening')));
-    inner.on('close', () => process.nextTick(() => this.emit('close')));
+    inner.on('open', () => nextTick(() => this.emit('listening')));
+    inner.on('close', () => nextTick(() => this.emit('close')));
 
     // Programs promisify these methods without their object.
     /** @param {any[]} args a port and a host, or an object with both, and then a callback */
@@ -67,9 +68,9 @@ class Server6 extends EventEmitter {
       inner.listen(port ?? 0, host, (/** @type {NodeJS.ErrnoException | null} */ error) => {
         // Only the errors of the chain reach the callback, and those of the port do not.
         if (error && (error.syscall || !callback))
-          process.nextTick(() => this.emit('error', error));
+          nextTick(() => this.emit('error', error));
         else if (callback)
-          process.nextTick(callback, error, error ? undefined : stateOf(inner.provider));
+          nextTick(callback, error, error ? undefined : stateOf(inner.provider));
       });
     };
     /** @param {(error: Error | null) => void} [callback] */

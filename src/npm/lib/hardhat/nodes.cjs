@@ -10,10 +10,12 @@ const { join, resolve } = require('node:path');
 const { createInterface } = require('node:readline');
 const { PORT_FLAGS, SAVING, among, branchWarnings, portFlags, storageFlags, withoutExclusive } = require('../branch-flags.cjs');
 const { bridge } = require('../bridge.cjs');
+const { post } = require('../network.cjs');
 const { NodeProcess, makeFolder, removeFolder } = require('../node-process.cjs');
 const { Provider } = require('../provider.cjs');
 const { privatePath } = require('../secrets.cjs');
 const { warn } = require('./settings.cjs');
+const { openSocket } = require('./socket.cjs');
 
 /** The variable with the URL at which workers ask for a node. */
 const OWNER = 'PRALINE_HARDHAT_OWNER';
@@ -44,7 +46,7 @@ const logged = new Set();
  */
 function providerAt(address, isQuiet = false) {
   const origin = isQuiet ? new URL(`http://${address}`).origin : '';
-  return new Provider({ start: async () => address, stop() {}, options() {}, initialAccounts() {}, delaysEvents: false, origin });
+  return new Provider({ start: async () => address, stop() {}, options() {}, initialAccounts() {}, delaysEvents: false, origin, openSocket });
 }
 
 /** @type {(order: Order, flags: string[]) => Promise<Node>} */
@@ -111,8 +113,8 @@ function flagsForTests(flags, root) {
 async function branchFor(order) {
   const owner = !measured && process.env[OWNER];
   if (owner) {
-    const response = await fetch(owner, { method: 'POST', body: JSON.stringify({ method: 'branch', params: order }) });
-    const { result, error } = /** @type {any} */ (await response.json());
+    const { text } = await post(owner, JSON.stringify({ method: 'branch', params: order }));
+    const { result, error } = JSON.parse(text);
     if (error) throw new Error(error.message);
     return result;
   }

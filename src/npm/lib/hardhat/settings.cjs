@@ -4,7 +4,9 @@
 
 const { existsSync } = require('node:fs');
 const { join } = require('node:path');
+const { performance } = require('node:perf_hooks');
 const { configText } = require('../config.cjs');
+const { now } = require('../timers.cjs');
 const { deriveKeys } = require('./keys.cjs');
 
 /** @typedef {Record<string, any>} Network a network's config as Hardhat has resolved it, with the values of its variables */
@@ -48,7 +50,7 @@ function warn(/** @type {string} */ text) {
 /** Returns the Unix seconds of the user's `initialDate`. Hardhat fills in the time at which it has read the config. */
 function chosenDate(/** @type {Network} */ { initialDate }) {
   const ms = new Date(initialDate).getTime();
-  return ms >= Math.floor(performance.timeOrigin) - 1000 && ms <= Date.now() ? undefined : Math.floor(ms / 1000);
+  return ms >= Math.floor(performance.timeOrigin) - 1000 && ms <= now() ? undefined : Math.floor(ms / 1000);
 }
 
 /** Returns the time between two blocks in milliseconds, or 0. */
