@@ -70,6 +70,17 @@ for (const version of [2, 3]) {
           return output.replaceAll(/^ *\| .*/gm, '');
         }));
 
+      test(`${runner}: hooks and concurrent tests get their own explanation`, async () => {
+        const { output } = await run('hooks', []);
+        const [progress, ...errors] = output
+          .split(/\d+ failing.*/)
+          .flatMap((part, index) => (index === 0 ? part : part.split(/^ *\d+\) /m).slice(1)));
+        const amountsOf = (text) => text.match(/(?<=\| +amount +)\d/g)?.join();
+        assert.equal(amountsOf(progress), undefined, output);
+        const wanted = runner === 'mocha' ? ['1', '2', '3', '4'] : ['1', '2', '3', '4', '5', '7'];
+        assert.deepEqual(errors.map(amountsOf).filter(Boolean), wanted, output);
+      });
+
       test(`${runner}: --praline-trace gives each failed test its own trees`, async () => {
         assertTrees(await run('traced', ['--praline-trace']));
       });

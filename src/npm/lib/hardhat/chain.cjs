@@ -65,8 +65,11 @@ class HardhatChain extends EventEmitter {
 
   /** @param {{method: string, params?: any}} request */
   async request({ method, params = [] }) {
+    // Hardhat 2 asks one of these before it sets its exit code, so they must not wait for a test's request.
+    if (ANSWERS.has(method)) return ANSWERS.get(method);
+    const test = currentTest();
     try {
-      return await this.#inTurn(() => this.#answer(method, params));
+      return await this.#inTurn(() => this.#answer(method, params, test));
     } catch (error) {
       if (error instanceof SolidityError) Object.assign(error, this.#project.failure);
       // Only here the stack has the frames of the test.
@@ -102,10 +105,9 @@ class HardhatChain extends EventEmitter {
     return (logged.has(this) ? quiet : provider).request({ method, params });
   };
 
-  /** @type {(method: string, params: any[]) => Promise<any>} */
-  async #answer(method, params) {
-    if (ANSWERS.has(method)) return ANSWERS.get(method);
-    await beforeRequest(method);
+  /** @type {(method: string, params: any[], test: ReturnType<typeof currentTest>) => Promise<any>} */
+  async #answer(method, params, test) {
+    const request = await beforeRequest(this.#call, method, params);
     if (method === 'hardhat_reset') return this.#reset(params[0]?.forking);
     const { provider, printer } = this.#place ?? (await this.#enter(this.#network.forking));
     if (this.#steady.has(method)) return JSON.parse(this.#steady.get(method));
@@ -114,7 +116,7 @@ class HardhatChain extends EventEmitter {
       result = await provider.request({ method, params });
     } catch (refusal) {
       const error = await hardhatError(this.#call, method, params, /** @type {any} */ (refusal));
-      await afterRequest(this.#call, method, params, { hash: /** @type {SolidityError} */ (error).transactionHash, hasFailed: true });
+      test?.note(this.#call, request, { hash: /** @type {SolidityError} */ (error).transactionHash, hasFailed: true });
       if (!(error instanceof SolidityError)) throw error;
       await printer.after(method, params, { hash: error.transactionHash, hasFailed: true });
       if (method === 'eth_call' && !this.#network.throwOnCallFailures) return error.data;
@@ -124,7 +126,7 @@ class HardhatChain extends EventEmitter {
     else if (!method.startsWith('eth_')) this.#steady.clear();
     if (method === 'hardhat_setLoggingEnabled') this.#setLogging(params[0]);
     if (method === 'evm_revert') this.emit('hardhatNetworkRevertSnapshot');
-    await afterRequest(this.#call, method, params, { hash: result?.transactionHash ?? result });
+    test?.note(this.#call, request, { hash: result?.transactionHash ?? result });
     await printer.after(method, params, { hash: result });
     this.#watchPool();
     return result;
