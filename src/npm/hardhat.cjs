@@ -4,6 +4,7 @@
 
 const { isTracing, startTracing, warnOfOtherNetwork } = require('./lib/call-trees.cjs');
 const { HardhatChain, serveNextChain } = require('./lib/hardhat/chain.cjs');
+const { failOnEarlyExit } = require('./lib/hardhat/early-exit.cjs');
 const { TESTING, watchMocha } = require('./lib/hardhat/failed-tests.cjs');
 const { decodeLogs, replaceNetwork } = require('./lib/hardhat/internals2.cjs');
 const { isOff, readPluginOptions } = require('./lib/hardhat/options.cjs');
@@ -55,7 +56,8 @@ extendConfig((/** @type {any} */ config, /** @type {any} */ userConfig) => {
   task('test').setAction((/** @type {any} */ flags, /** @type {unknown} */ _, /** @type {() => Promise<unknown>} */ runSuper) => {
     watchTests(flags.pralineTrace);
     if (hre.network.name !== 'hardhat') warnOfOtherNetwork(hre.network.name);
-    return withReports(flags, project(), () => runSuper());
+    const run = () => withReports(flags, project(), () => runSuper());
+    return isOff() ? run() : failOnEarlyExit(run);
   });
   task('node').setAction((/** @type {any[]} */ ...[, , runSuper]) => {
     serveNextChain();
