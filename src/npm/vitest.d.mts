@@ -13,9 +13,15 @@ export interface TestNode {
 /**
  * For vitest's `globalSetup`: starts a private node with the program's own defaults and these flags. If a Praline answers at the
  * environment variable `RPC_URL`, it uses that node instead, and says so. With `trace`, or with `PRALINE_TRACE=1`, the error of a
- * failed test also gets call trees.
+ * failed test also gets call trees. If several projects start a node, each passes the argument of its global setup as `project`.
  */
-export function startNode(options?: ChainsOptions & { flags?: string[]; trace?: boolean }): Promise<TestNode>;
+export function startNode(
+  options?: ChainsOptions & {
+    flags?: string[];
+    trace?: boolean;
+    project?: { config: { name?: string }; isRootProject?(): boolean };
+  },
+): Promise<TestNode>;
 
 /**
  * Returns a fixture for `test.extend`: what `connect` makes of the URL of a new branch. The error of a failed test gets the
@@ -23,7 +29,10 @@ export function startNode(options?: ChainsOptions & { flags?: string[]; trace?: 
  */
 export function branchFixture<Client>(
   connect: (url: string) => Client | Promise<Client>,
-): (context: { task: { result?: { errors?: { message: string }[] } } }, use: (client: Client) => Promise<void>) => Promise<void>;
+): (
+  context: { task: { file?: { projectName?: string }; result?: { errors?: { message: string; stack?: string }[] } } },
+  use: (client: Client) => Promise<void>,
+) => Promise<void>;
 
 /**
  * As `branchFixture`, for several chains at one moment: what `connect` makes of each branch, by the name of its chain.

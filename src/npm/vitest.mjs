@@ -3,22 +3,46 @@
 import { branchWarnings, portFlags, storageFlags } from './lib/branch-flags.cjs';
 import { callTrees, isTracing, startTracing } from './lib/call-trees.cjs';
 import { explanations } from './lib/explanations.cjs';
+import { post } from './lib/network.cjs';
 import { NodeProcess } from './lib/node-process.cjs';
 import { privatePath } from './lib/secrets.cjs';
 
-/** The variable by which the global setup names the node to the workers. */
+/** The variable with the URL of the newest node. */
 const NODE = 'PRALINE_VITEST_URL';
-/** The variable with the JSON of what else the workers need: the suite's `chains`, and whether the node `outlivesRun`. */
-const SUITE = 'PRALINE_VITEST_SUITE';
+/** The variable by which the global setups, which share a process, list their nodes for the workers. */
+const SUITES = 'PRALINE_VITEST_SUITES';
 /** The time that the server at `RPC_URL` gets to name itself. */
 const PROBE_LIMIT_MS = 10_000;
 /** The number of a branch's newest blocks that are searched for failed transactions. */
 const BLOCKS_MAX = 256;
 
+/** @typedef {{url: string, project?: string, chains: true | string[], outlivesRun: boolean}} Suite */
+
+/** @returns {Suite[]} */
+const listedSuites = () => JSON.parse(process.env[SUITES] ?? '[]');
+
+/** Returns the node for the tests of a project. Only a run without projects has no name for it. */
+function suiteOf(/** @type {string | undefined} */ project) {
+  const own = listedSuites().findLast((suite) => project && suite.project === project);
+  if (own) return own;
+
+  const shared = listedSuites().filter((suite) => suite.project === undefined);
+  if (shared.length === 0) throw new Error("praline: call `startNode` in vitest's `globalSetup`");
+  if (project && new Set(shared.map((suite) => JSON.stringify(suite))).size > 1) {
+    throw new Error(
+      `praline: this run has several nodes, and none is known to belong to the project \`${project}\`. ` +
+        'In each global setup, pass its argument on: `(project) => startNode({ project })`',
+    );
+  }
+  return shared[shared.length - 1];
+}
+
 /** @type {(url: string, method: string, ...params: unknown[]) => Promise<any>} */
 async function call(url, method, ...params) {
   const body = JSON.stringify({ jsonrpc: '2.0', id: 1, method, params });
-  const { result, error } = /** @type {any} */ (await (await fetch(url, { method: 'POST', body })).json());
+  const { status, text } = await post(url, body);
+  if (!text.startsWith('{')) throw new Error(`praline: ${method}: status ${status}: ${text}`);
+  const { result, error } = JSON.parse(text);
   if (error) throw new Error(`praline: ${method}: ${error.message}`);
   return result;
 }
@@ -49,7 +73,10 @@ function spawnNode(flags, chains, networks) {
 }
 
 /** @type {typeof import('./vitest.d.mts').startNode} */
-export async function startNode({ flags: given = [], chains = [], networks = {}, trace = false } = {}) {
+export async function startNode({ flags: given = [], chains = [], networks = {}, trace = false, project } = {}) {
+  if (project !== undefined && typeof project?.config !== 'object') {
+    throw new TypeError("praline: `project` must be the argument of vitest's global setup");
+  }
   if (isTracing() || trace) startTracing();
   const flags = given.map(String);
   const running = await runningNode();
@@ -74,8 +101,21 @@ export async function startNode({ flags: given = [], chains = [], networks = {},
   process.env[NODE] = url;
   // On a shared node, the other chains belong to other jobs, and a branch would wake them and renew their lifetime.
   const ours = names.length > 0 ? names : ['main', ...named.filter(({ configured }) => configured).map(({ name }) => name)];
-  process.env[SUITE] = JSON.stringify({ chains: running ? ours : true, outlivesRun: Boolean(running) });
-  return { url, chains: all, close: async () => void (await node?.stop()) };
+  /** @type {Suite} */
+  const suite = {
+    url,
+    // The setup of the root serves every project.
+    project: project?.isRootProject?.() ? undefined : project?.config.name || undefined,
+    chains: running ? ours : true,
+    outlivesRun: Boolean(running),
+  };
+  process.env[SUITES] = JSON.stringify([...listedSuites(), suite]);
+
+  async function close() {
+    process.env[SUITES] = JSON.stringify(listedSuites().filter((other) => other.url !== url || other.project !== suite.project));
+    await node?.stop();
+  }
+  return { url, chains: all, close };
 }
 
 /**
@@ -107,9 +147,7 @@ async function failuresOf(url, start, executions) {
 function fixture(optionsFor, connect) {
   // vitest reads this pattern to find the fixture's needs.
   return async ({ task }, use) => {
-    const node = process.env[NODE];
-    if (!node) throw new Error("praline: call `startNode` in vitest's `globalSetup`");
-    const { chains = true, outlivesRun } = JSON.parse(process.env[SUITE] ?? '{}');
+    const { url: node, chains, outlivesRun } = suiteOf(task.file?.projectName);
     const made = await call(node, 'branch_create', optionsFor(chains));
     /** @type {[title: string, url: string][]} */
     const branches = made.chains ? Object.entries(made.chains).map(([name, url]) => [`chain ${name}`, url]) : [['chain', made.url]];
@@ -120,15 +158,19 @@ function fixture(optionsFor, connect) {
     const error = task.result?.errors?.[earlier];
     const stays = error && outlivesRun;
     if (error) {
+      let text = '';
       for (const [index, [title, url]] of branches.entries()) {
         /** @type {import('./lib/call-trees.cjs').Execution[]} */
         const executions = [];
         const failures = await failuresOf(url, Number(starts[index]), executions).catch(({ message }) => [message]);
-        if (failures.length > 0) error.message += `\n\nFailures on the ${title} of this test:\n${failures.join('\n')}`;
+        if (failures.length > 0) text += `\n\nFailures on the ${title} of this test:\n${failures.join('\n')}`;
         const trees = isTracing() && (await callTrees(executions));
-        if (trees) error.message += `\n\nCall trees on the ${title} of this test:${trees}`;
+        if (trees) text += `\n\nCall trees on the ${title} of this test:${trees}`;
       }
-      if (stays) error.message += `\n${branches.map(([title, url]) => `\nThe ${title} of this test stays at ${url}`).join('')}`;
+      if (stays) text += `\n${branches.map(([title, url]) => `\nThe ${title} of this test stays at ${url}`).join('')}`;
+      error.message += text;
+      // vitest shows only one of the errors that have equal stacks, as the rows of `test.for` do.
+      if (error.stack) error.stack += text;
     }
     if (!stays) await call(node, 'branch_delete', made.name);
   };
