@@ -48,6 +48,7 @@ step vyper                   named   install            1 'pip'                 
 step recipes-install         named   install            1 ''                                scripts/npm_install.sh tests/recipes
 step npm-install             named   install            1 ''                                scripts/npm_install.sh tests/npm
 step projects-install        named   install           10 ''                                node tests/projects/install.mjs
+step mocked-install          named   install            1 'projects-install'                node tests/projects/install.mjs mocked
 step peers-install           named   install            1 ''                                install_peers
 step lints                   second  install           30 '+python'                         scripts/lint.sh
 step site                    weekly  install           60 ''                                as_one_test scripts/site.sh
@@ -85,6 +86,8 @@ step wheel                   second  shared           300 "$clients +python retr
 step plugin                  long    shared           300 "$peers retry"                    test_files plugin/{test,{failures,node}.test}.mjs
 step like                    long    shared           250 "$peers retry"                    test_files like/{test,{options,habits,answers,combinations}.test}.mjs commands/test.mjs
 step npm                     second  shared           200 'build tab npm-install +python retry' test_npm
+step exit-codes              second  shared            60 "$peers mocked-install retry"     test_files mocked/{exits,vitest}.test.mjs
+step mocked                  long    shared           200 "$peers mocked-install retry"     test_files mocked/table.test.mjs
 step stand-ins               long    shared           140 "$peers retry"                    test_stand_ins
 step java                    second  shared            60 "$clients ~java"                  tests/java/run.sh
 step alerts                  second  shared             5 'build promtool ~promtool retry'  test_folder tests/clients/machines
