@@ -112,6 +112,7 @@ for (const version of [2, 3]) {
       const { ids, marked, first } = JSON.parse(/^facts: (.*)/m.exec(output)[1]);
       assert.deepEqual([ids[0], marked, first.number], ['0x7', '0x2', '0x2']);
       assert.match(output, /2 passing/);
+      assert.doesNotMatch(output, /praline:/);
     });
 
     test('a setting that cannot be passed gets a warning, and logging prints calls', async () => {

@@ -3,10 +3,12 @@
 'use strict';
 
 const { EventEmitter } = require('node:events');
+const { isDeepStrictEqual } = require('node:util');
 const { PORT_FLAGS, SAVING, among } = require('../branch-flags.cjs');
 const { hasHistory } = require('../defaults.cjs');
+const { setTimeout } = require('../timers.cjs');
 const { ChainError, SolidityError, hardhatError } = require('./errors.cjs');
-const { afterRequest, beforeRequest, saveFailures } = require('./failed-tests.cjs');
+const { beforeRequest, currentTest, saveFailures } = require('./failed-tests.cjs');
 const { branchFor, flagsForTests, logged, ownNodeFor, providerAt } = require('./nodes.cjs');
 const { chosenDate, configOf, intervalOf, warn } = require('./settings.cjs');
 const { ConsolePrinter, hex, warnOfLostLogs } = require('./traces.cjs');
@@ -223,7 +225,9 @@ class HardhatChain extends EventEmitter {
   /** As in Hardhat, a reset without `forking` leaves a fork. */
   async #reset(/** @type {Network | undefined} */ forking) {
     // A second node could not share the files or the port of the first one.
-    if (this.#isServed && this.#place && among(this.#project.flags, [...SAVING, ...PORT_FLAGS, '--ipc']).length > 0) {
+    const [exclusive] = among(this.#project.flags, [...SAVING, ...PORT_FLAGS, '--ipc']);
+    if (this.#isServed && this.#place && exclusive) {
+      this.#checkHeaders(forking, exclusive);
       await this.#place.provider.send('hardhat_reset', [{ forking }]);
       this.#steady.clear();
     } else {
@@ -231,6 +235,13 @@ class HardhatChain extends EventEmitter {
     }
     this.emit('hardhatNetworkReset');
     return true;
+  }
+
+  /** A running node keeps the headers with which it was started. */
+  #checkHeaders(/** @type {Network | undefined} */ forking, /** @type {string} */ flag) {
+    const wanted = forking?.httpHeaders ?? {};
+    if (Object.keys(wanted).length === 0 || isDeepStrictEqual(wanted, this.#network.forking?.httpHeaders)) return;
+    throw new Error(`praline: with \`${flag}\`, \`hardhat_reset\` cannot change \`httpHeaders\`; set them in the \`forking\` of your config`);
   }
 }
 

@@ -100,20 +100,30 @@ function configOf(network, paths, isParent = false) {
   const gasLimit = network.blockGasLimit || undefined;
   const size = network.allowUnlimitedContractSize ? 'none' : undefined;
   const date = chosenDate(network);
-  const start = forking?.enabled
-    ? {}
-    : { chain_id: chainId, network_id: networkId, hardfork, gas_limit: gasLimit, base_fee: initialBaseFeePerGas, genesis_timestamp: date };
+  // Tests get another node for a reset to or from a fork, but the node of `hardhat node` may have to serve both.
+  const mayBePlain = !forking?.enabled || !isParent;
+  const mayFork = forking?.enabled || !isParent;
+  const plain = {
+    chain_id: chainId,
+    network_id: networkId,
+    hardfork,
+    gas_limit: gasLimit,
+    base_fee: initialBaseFeePerGas,
+    genesis_timestamp: date,
+    clock: date === undefined ? undefined : 'genesis',
+    create2_deployer: false,
+  };
+  const forked = { own_chain_id: chainId, own_network_id: networkId, rules: hardfork, own_gas_limit: gasLimit, own_base_fee: initialBaseFeePerGas };
+  const headers = Object.entries(forking?.httpHeaders ?? {}).map(([name, value]) => `${name}: ${value}`);
   const config = {
     chain: defined({
-      ...start,
-      clock: 'genesis_timestamp' in start && date !== undefined ? 'genesis' : undefined,
+      ...(mayBePlain && plain),
       network: isOp ? 'optimism' : undefined,
       coinbase: coinbase instanceof Uint8Array ? `0x${Buffer.from(coinbase).toString('hex')}` : coinbase,
       min_gas_price: network.minGasPrice,
       code_size_limit: size,
       initcode_size_limit: size,
       enforce_block_gas_limit: network.blockGasLimit !== false && network.transactionGasCap !== false,
-      create2_deployer: false,
     }),
     mining: {
       automine: mining.auto,
@@ -123,19 +133,7 @@ function configOf(network, paths, isParent = false) {
     },
     accounts: { count: 0 },
     files: defined({ artifacts: artifactsOf(paths) }),
-    fork: defined(
-      forking?.enabled
-        ? {
-            url: forking.url,
-            headers: Object.entries(forking.httpHeaders ?? {}).map(([name, value]) => `${name}: ${value}`),
-            own_chain_id: chainId,
-            own_network_id: networkId,
-            rules: hardfork,
-            own_gas_limit: gasLimit,
-            own_base_fee: initialBaseFeePerGas,
-          }
-        : {},
-    ),
+    fork: defined({ ...(forking?.enabled && { url: forking.url, headers }), ...(mayFork && forked) }),
     server: {
       like: 'hardhat',
       throw_on_transaction_failures: network.throwOnTransactionFailures,
