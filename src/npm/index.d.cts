@@ -192,6 +192,8 @@ export interface ChainsOptions {
 export interface ClusterOnlyOptions extends ChainsOptions {
   /** The number of nodes, up to 15. Default: 3. */
   nodes?: number;
+  /** Also starts a gateway, whose URL keeps working when a node fails. */
+  gateway?: boolean;
   /** The consistency of reads of `latest`. Default: `"linearizable"`. */
   reads?: 'linearizable' | 'local';
   /** The time for which a write waits for a leader. */
@@ -265,6 +267,7 @@ export interface ServerOptions extends ProviderOptions {
 
 export interface ClusterOptions extends ProviderOptions {
   nodes?: number;
+  gateway?: boolean;
   cluster?: ClusterOnlyOptions;
 }
 
@@ -554,6 +557,9 @@ export interface NodeEnd {
 
 /** The nodes of one chain, numbered from 0, each in its own process. */
 export interface Cluster extends EventEmitter {
+  /** The URL of the gateway, if the option `gateway` is set. */
+  readonly url: string | undefined;
+  readonly webSocketUrl: string | undefined;
   readonly urls: readonly string[];
   readonly webSocketUrls: readonly string[];
   /** A provider for each node. It reconnects after a restart of its node. */
@@ -685,6 +691,9 @@ export function server(options?: ServerOptions): Server;
 /** Starts a node for this program only. It stops with `disconnect`, or with this program. */
 export function provider(options?: ProviderOptions): Provider;
 /** Starts a cluster, and resolves when every node responds. */
+export function cluster(
+  options: ClusterOptions & { gateway: true },
+): Promise<Cluster & { readonly url: string; readonly webSocketUrl: string }>;
 export function cluster(options?: ClusterOptions): Promise<Cluster>;
 
 declare const praline: {

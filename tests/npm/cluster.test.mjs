@@ -10,6 +10,23 @@ import { api, project, rpc, silence } from './project.mjs';
 
 const TO = '0x00000000000000000000000000000000000c1a55';
 
+test('the URL of the gateway survives the loss of each node, and ends with the cluster', async (t) => {
+  const cluster = await api.cluster({ gateway: true });
+  t.after(() => cluster.close());
+  for (const node of [0, 1, 2]) {
+    await cluster.kill(node);
+    await rpc(cluster.url, 'evm_mine');
+    await cluster.restart(node);
+  }
+  assert.equal(await rpc(cluster.url, 'eth_blockNumber'), '0x3');
+  assert.equal(cluster.webSocketUrl, cluster.url.replace('http', 'ws'));
+
+  await cluster.close();
+  await silence(new URL(cluster.url).port);
+  assert.throws(() => api.provider({ gateway: true }), /is for `cluster/);
+  await assert.rejects(api.cluster({ gateway: 8600 }), /neither true nor false/);
+});
+
 describe('three nodes', () => {
   let cluster;
   let account;
@@ -29,6 +46,7 @@ describe('three nodes', () => {
 
   test('are one chain at every address (safety)', async () => {
     assert.equal(cluster.urls.length, 3);
+    assert.equal(cluster.url, undefined);
     assert.deepEqual(cluster.names, ['node1', 'node2', 'node3']);
     assert.equal(account, '0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266');
     for (const url of cluster.urls) assert.equal(await rpc(url, 'eth_chainId'), '0x1267');

@@ -81,7 +81,9 @@ class Chain {
     /** The provider's settings in which the versions of ganache differ. */
     this.habits = habits;
     this.read = readOptions(options, { defaults: defaultsBeside });
-    if (this.read.flat.has('cluster.nodes')) throw new Error('praline: `cluster.nodes` is for `cluster(options)`');
+    for (const option of ['cluster.nodes', 'cluster.gateway']) {
+      if (this.read.flat.has(option)) throw new Error(`praline: \`${option}\` is for \`cluster(options)\``);
+    }
     this.path = isPrivate ? privatePath(this.read.flags) : '';
     this.process = undefined;
     /** Whether the node keeps this program running: a server does, a provider does not. */

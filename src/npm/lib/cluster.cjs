@@ -40,6 +40,8 @@ class Cluster extends EventEmitter {
   #dataDir;
   #nodes = [];
   #bridge;
+  #gateway;
+  #gatewayAddress;
   #closing;
 
   /** @private Use `cluster(options)`. */
@@ -107,6 +109,15 @@ class Cluster extends EventEmitter {
     await Promise.all(this.providers.map((provider) => provider.request({ method: 'eth_blockNumber' })));
     await applyAfterStart(this.#nodes[0].address, this.getInitialAccounts(), this.#read);
     await this.#awaitChains();
+    if (this.#read.local.gateway) await this.#startGateway();
+  }
+
+  /** The gateway has a process of its own, so that it survives the loss of any node. */
+  async #startGateway() {
+    const { logger, quiet } = this.#read.local;
+    const onLine = logger && !quiet ? (line) => logger.log(`gateway: ${line}`) : undefined;
+    this.#gateway = new NodeProcess(['gateway', '--port', '0', ...this.urls], { cwd: this.#folder, onLine });
+    this.#gatewayAddress = await this.#gateway.started;
   }
 
   /** Members create the chains of their config in the background, when they have a leader. */
@@ -148,6 +159,15 @@ class Cluster extends EventEmitter {
 
   #running() {
     return this.#nodes.filter(({ process: child, isPaused }) => child && !child.hasEnded && !isPaused);
+  }
+
+  /** The gateway's HTTP address, or `undefined` without the option `gateway`. */
+  get url() {
+    return this.#gatewayAddress && `http://${this.#gatewayAddress}`;
+  }
+
+  get webSocketUrl() {
+    return this.#gatewayAddress && `ws://${this.#gatewayAddress}`;
   }
 
   /** The HTTP addresses, also of nodes that are down. */
@@ -239,6 +259,7 @@ class Cluster extends EventEmitter {
   close() {
     this.#closing ??= (async () => {
       await Promise.all((this.providers ?? []).map((provider) => provider.disconnect()));
+      await this.#gateway?.stop();
       await Promise.all(this.#nodes.map((node) => node.process?.stop()));
       this.#bridge?.stop();
       removeFolder(this.#folder);

@@ -144,6 +144,7 @@ const OWN_OPTIONS = [
   { name: 'contracts.gasReport', type: 'report', argument: '--gas-report' },
   { name: 'process.flags', flat: ['flags'] },
   { name: 'cluster.nodes', flat: ['nodes'] },
+  { name: 'cluster.gateway', flat: ['gateway'] },
   { name: 'cluster.chains', type: 'list', keys: ['cluster.chains'], flat: ['chains'] },
   { name: 'cluster.networks', type: 'networks', keys: ['networks'], flat: ['networks'] },
   { name: 'cluster.reads', type: 'text', keys: ['cluster.reads'] },
@@ -286,6 +287,7 @@ function readOptions(options, { defaults = () => ({}), isCluster = false } = {})
     if (entry.argument) flags.push(entry.argument, converted);
     for (const key of entry.keys ?? []) if (isFork || group === 'fork' || !key.startsWith('fork.')) setKey(config, key, converted);
   }
+  if (local.gateway !== undefined) boolean(local.gateway, 'cluster.gateway');
   if (flat.has('fork.provider')) {
     if (flat.has('fork.url')) throw new OptionError('fork.provider', 'excludes `fork.url`');
     if (!isProvider(local.provider)) throw new OptionError('fork.provider', 'has no `request`; give an EIP-1193 provider');
