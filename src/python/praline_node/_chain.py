@@ -6,7 +6,6 @@ import weakref
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import cached_property
-from http.client import HTTPException
 from itertools import count
 from typing import Any
 from urllib.parse import urljoin, urlsplit
@@ -129,7 +128,7 @@ class Chain:
         request: Any = {"jsonrpc": "2.0", "id": next(_ids), "method": method, "params": params or []}
         try:
             response: dict[str, Any] = json.loads(self._connections.exchange(Web3.to_json(request).encode()))
-        except (OSError, HTTPException) as error:
+        except OSError as error:
             raise ConnectionError(f"praline does not respond: {self.node.last_words() or error}") from error
         return response
 

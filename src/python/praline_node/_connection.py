@@ -2,65 +2,92 @@
 
 web3.py's own transports do not fit: that for HTTP takes more CPU than all else in a test and obeys HTTP_PROXY, and
 that for IPC spins until its timeout if the node is gone.
+
+Tests replace `socket` and `http.client` to block, mock or record their own traffic. This module therefore uses
+`_socket`, the part of the interpreter on which both are built.
 """
 
-import http.client
+import _socket
 import os
-import socket
+import re
 from urllib.parse import urlsplit
 
 from ._errors import PralineError
 
+READ_BYTES = 65536
+# The node gives each response to a `POST` a length.
+HEAD = re.compile(rb"HTTP/1\.1 (\d+).*?\r\ncontent-length: *(\d+)\r\n", re.DOTALL | re.IGNORECASE)
 
-class _Ipc:
-    def __init__(self, path: str) -> None:
-        self.sock = socket.socket(socket.AF_UNIX)  # type: ignore[attr-defined, unused-ignore]  # not on Windows
-        self._lines = self.sock.makefile("rb")
-        self._path = path
+
+class _Connection:
+    def __init__(self, family: int, address: str | tuple[str, int]) -> None:
+        self.sock = _socket.socket(family)
+        self._address = address
 
     def connect(self) -> None:
         self.sock.settimeout(None)
-        self.sock.connect(self._path)
+        self.sock.connect(self._address)
 
     def exchange(self, request: bytes) -> bytes:
-        self.sock.sendall(request)
-        line = self._lines.readline()
-        if not line.endswith(b"\n"):
+        raise NotImplementedError
+
+    def _receive(self) -> bytes:
+        received = self.sock.recv(READ_BYTES)
+        if not received:
             raise ConnectionResetError("the connection was closed")
-        return line
+        return received
+
+    def is_open(self) -> bool:
+        """The node closes idle connections. That must show before a write is sent, which cannot be repeated."""
+        self.sock.setblocking(False)
+        try:
+            self.sock.recv(1, _socket.MSG_PEEK)
+        except OSError as error:
+            return isinstance(error, BlockingIOError)
+        finally:
+            self.sock.setblocking(True)
+        return False
 
     def close(self) -> None:
-        self._lines.close()
         self.sock.close()
 
 
-class _Http(http.client.HTTPConnection):
-    def __init__(self, url: str) -> None:
-        parts = urlsplit(url)
-        super().__init__(parts.netloc, timeout=None)
-        self._path = parts.path or "/"
+class _Ipc(_Connection):
+    def __init__(self, path: str) -> None:
+        super().__init__(_socket.AF_UNIX, path)  # type: ignore[attr-defined, unused-ignore]  # not on Windows
 
     def exchange(self, request: bytes) -> bytes:
-        self.request("POST", self._path, request, {"Content-Type": "application/json"})
-        response = self.getresponse()
-        body = response.read()
+        self.sock.sendall(request)
+        line = bytearray()
+        while not line.endswith(b"\n"):
+            line += self._receive()
+        return bytes(line)
+
+
+class _Http(_Connection):
+    def __init__(self, url: str) -> None:
+        parts = urlsplit(url)
+        host = parts.hostname or ""
+        super().__init__(_socket.AF_INET6 if ":" in host else _socket.AF_INET, (host, parts.port or 80))
+        self.sock.setsockopt(_socket.IPPROTO_TCP, _socket.TCP_NODELAY, 1)
+        self._head = f"POST {parts.path or '/'} HTTP/1.1\r\nHost: {parts.netloc}\r\nContent-Type: application/json\r\n"
+
+    def exchange(self, request: bytes) -> bytes:
+        self.sock.sendall(f"{self._head}Content-Length: {len(request)}\r\n\r\n".encode() + request)
+
+        received = bytearray()
+        while (head_bytes := received.find(b"\r\n\r\n") + 4) < 4:
+            received += self._receive()
+        head = HEAD.match(bytes(received[:head_bytes]))
+        if not head:
+            raise ConnectionError(f"unexpected response: {received[:head_bytes].decode(errors='replace')}")
+
+        while len(received) < head_bytes + int(head[2]):
+            received += self._receive()
+        body = bytes(received[head_bytes:])
         if not body.startswith(b"{"):
-            raise PralineError(f"status {response.status}: {body.decode(errors='replace')}")
+            raise PralineError(f"status {int(head[1])}: {body.decode(errors='replace')}")
         return body
-
-
-def _is_open(sock: socket.socket | None) -> bool:
-    """The node closes idle connections. That must show before a write is sent, which cannot be repeated."""
-    if sock is None:
-        return False
-    sock.setblocking(False)
-    try:
-        sock.recv(1, socket.MSG_PEEK)
-    except OSError as error:
-        return isinstance(error, BlockingIOError)
-    finally:
-        sock.setblocking(True)
-    return False
 
 
 class Connections:
@@ -68,7 +95,7 @@ class Connections:
 
     def __init__(self, url: str, ipc: str | None = None) -> None:
         self._url, self._ipc = url, ipc
-        self._idle: list[tuple[int, _Ipc | _Http]] = []
+        self._idle: list[tuple[int, _Connection]] = []
 
     def exchange(self, request: bytes) -> bytes:
         reused = self._take()
@@ -84,13 +111,13 @@ class Connections:
         self._idle.append((os.getpid(), connection))
         return response
 
-    def _take(self) -> _Ipc | _Http | None:
+    def _take(self) -> _Connection | None:
         while True:
             try:
                 owner, connection = self._idle.pop()
             except IndexError:
                 return None
-            if owner == os.getpid() and _is_open(connection.sock):
+            if owner == os.getpid() and connection.is_open():
                 return connection
             connection.close()
 

@@ -11,10 +11,10 @@ import secrets
 import subprocess
 import sys
 import tempfile
-import time
 from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from pathlib import Path
+from time import sleep
 from typing import Any
 from urllib.parse import urljoin
 
@@ -98,7 +98,7 @@ class Node:
         while self._process.poll() is None:
             with suppress(OSError, ValueError):
                 return json.loads(ready.read_bytes())
-            time.sleep(pause)
+            sleep(pause)
             pause = min(pause * 1.1, 0.05)
         raise PralineError(f"praline cannot start: {self.last_words()}")
 
