@@ -1,8 +1,10 @@
 """The plugin, in runs of pytest on the guide's project."""
 
 import re
+import subprocess
 import sys
 from pathlib import Path
+from urllib.request import ProxyHandler, Request, build_opener
 
 import pytest
 from praline_node import PralineProvider
@@ -41,6 +43,36 @@ def praline_options(praline_options):
 
 def test(request):
     assert request.getfixturevalue("praline_w3").eth.chain_id == 6
+"""
+
+BY_NAME = """
+import pytest
+
+@pytest.mark.parametrize("_", range(2))
+def test_with_w3(praline_w3, request, _):
+    vault = request.getfixturevalue("vault")
+    vault.functions.deposit().transact({"value": 10})
+    assert praline_w3.eth.get_balance(vault.address) == 10
+
+@pytest.mark.parametrize("_", range(2))
+def test_alone(request, _):
+    vault = request.getfixturevalue("vault")
+    vault.functions.deposit().transact({"value": 10})
+    assert vault.w3.eth.get_balance(vault.address) == 10
+"""
+
+TOO_LATE = """
+import pytest
+
+@pytest.fixture(scope="session")
+def accounts(praline_session_w3):
+    return praline_session_w3.eth.accounts
+
+@pytest.mark.parametrize("name", ["accounts", "vault", "vault"])
+def test(praline_w3, request, name):
+    praline_w3.testing.mine()
+    value = request.getfixturevalue(name)
+    assert name == "accounts" or praline_w3.eth.get_code(value.address)
 """
 
 FAILING = """
@@ -124,6 +156,32 @@ def test_each_file_gets_its_own_options(python, project, workers):
     (project / "plain.py").write_text("def test(vault):\n    assert vault.w3.eth.chain_id == 31337\n")
     files = ["test_vault.py", "chains.py", "isolated.py", "extended.py", "plain.py"]
     assert "13 passed" in python("-m", "pytest", f"-n{workers}", "-k", "not withdraw", *files)
+
+
+@pytest.mark.parametrize("first", ["with_w3", "alone"])
+def test_a_fixture_that_is_requested_by_name_reaches_every_test(python, project, first):
+    (project / "test_vault.py").write_text(BY_NAME)
+    assert "2 passed" in python("-m", "pytest", "-k", first)
+
+
+def test_a_fixture_that_deploys_too_late_is_an_error(python, project):
+    (project / "test_vault.py").write_text(TOO_LATE)
+    output = python("-m", "pytest", code=1)
+    assert "1 failed, 2 passed" in output
+    assert "call `request.getfixturevalue('vault')` before the test uses the chain" in output
+
+
+def test_the_link_below_a_failure_opens():
+    program = """if True:
+        import sys, praline_node
+        provider = praline_node.PralineProvider(quiet=False)
+        provider.make_request("eth_call", [{"data": "0x5f5ffd"}])
+        sys.stdin.read()
+    """
+    with subprocess.Popen([sys.executable, "-c", program], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+        link = next(line for line in process.stdout if b"Debug: " in line).split()[-1].decode()
+        with build_opener(ProxyHandler({})).open(Request(link, headers={"Accept": "text/html"})) as page:
+            assert b"<html" in page.read()
 
 
 def test_a_failure_shows_its_own_stack(python, project):

@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import weakref
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
@@ -21,6 +22,7 @@ MAIN = "main"
 NODES_BEFORE_SHARING = 4
 # With no other keywords than these, a branch of an unused chain is as good as a node.
 SHAREABLE = {"account", "accounts", "balance", "base_fee", "chain_id", "gas_limit", "hardfork", "mnemonic"}
+READS = re.compile(r"eth_(?!send)|net_|web3_|debug_(?!set)|trace_|ots_|txpool_|branch_|\w+_list$")
 
 _ids = count()
 _unused: "weakref.WeakValueDictionary[str, Chain]" = weakref.WeakValueDictionary()
@@ -125,6 +127,8 @@ class Chain:
             raise ConnectionError("this provider is closed")
         if _call_trees.current:
             _call_trees.current.before(method)
+        if not self.is_branch and not READS.match(method):
+            self.node.writes += 1
         request: Any = {"jsonrpc": "2.0", "id": next(_ids), "method": method, "params": params or []}
         try:
             response: dict[str, Any] = json.loads(self._connections.exchange(Web3.to_json(request).encode()))

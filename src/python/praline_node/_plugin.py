@@ -12,8 +12,9 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from . import _call_trees, _node, _stacks
+from . import _call_trees, _isolation, _node, _stacks
 from ._coverage import Coverage
+from ._errors import PralineError
 
 if TYPE_CHECKING:
     from web3 import AsyncWeb3, Web3
@@ -66,24 +67,37 @@ def _praline_provider(praline_options: dict[str, Any]) -> Iterator[PralineProvid
             warnings.warn(text, stacklevel=1)
 
     with PralineProvider(**praline_options) as provider:
-        yield provider
-
-
-@pytest.fixture
-def _praline_branch(_praline_provider: PralineProvider) -> Iterator[Chain]:
-    # Contracts of wider fixtures are bound to the session's provider, so that follows the test to its branch.
-    main = _praline_provider._chain
-    branch = _praline_provider._own = main.branch(chains=True)
-    yield branch
-    _praline_provider._own = main
-    branch.close()
+        yield PralineProvider._on(provider._own, partial(_isolation.chain_for_session, provider._own))
 
 
 @pytest.fixture(autouse=True)
-def _praline_isolation(request: pytest.FixtureRequest) -> None:
-    # A test that takes only a contract of a wider fixture needs its branch, too.
-    if "_praline_provider" in request.fixturenames:
-        request.getfixturevalue("_praline_branch")
+def _praline_isolation() -> Iterator[_isolation.TestChain]:
+    # Any test may reach the chain, through `getfixturevalue` or through a contract of a wider fixture.
+    outer, test = _isolation.current, _isolation.TestChain()
+    _isolation.current = test
+    yield test
+    _isolation.current = outer
+    test.end()
+
+
+@pytest.fixture
+def _praline_branch(
+    _praline_provider: PralineProvider, _praline_isolation: _isolation.TestChain
+) -> Callable[[], Chain]:
+    return partial(_praline_isolation.branch_of, _praline_provider._own)
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_fixture_setup(fixturedef: Any, request: pytest.FixtureRequest) -> Generator[None, Any, None]:
+    if request.scope == "function":
+        yield
+        return
+    try:
+        with _isolation.wider_fixture(fixturedef.argname):
+            outcome = yield
+    except PralineError as error:
+        # pytest has already cached the fixture's value, so later tests get it.
+        outcome.force_exception(error)
 
 
 @pytest.fixture(scope="session")
@@ -95,34 +109,32 @@ def praline_session_w3(_praline_provider: PralineProvider) -> Web3:
 
 
 @pytest.fixture
-def praline_w3(_praline_branch: Chain) -> Web3:
+def praline_w3(_praline_provider: PralineProvider, _praline_branch: Callable[[], Chain]) -> Web3:
     """A `Web3` with a chain of this test's own."""
     from web3 import Web3
 
-    from ._provider import PralineProvider
-
-    return Web3(PralineProvider._on(_praline_branch))
+    return Web3(_praline_provider._on(_praline_provider._own, _praline_branch))
 
 
 @pytest.fixture
-def praline_async_w3(_praline_branch: Chain) -> AsyncWeb3[Any]:
+def praline_async_w3(_praline_provider: PralineProvider, _praline_branch: Callable[[], Chain]) -> AsyncWeb3[Any]:
     """An `AsyncWeb3` with the chain of `praline_w3`."""
     from web3 import AsyncWeb3
 
     from ._provider import AsyncPralineProvider
 
-    return AsyncWeb3(AsyncPralineProvider._on(_praline_branch))
+    return AsyncWeb3(AsyncPralineProvider._on(_praline_provider._own, _praline_branch))
 
 
 @pytest.fixture
-def praline_chains(_praline_branch: Chain) -> dict[str, Web3]:
+def praline_chains(_praline_branch: Callable[[], Chain]) -> dict[str, Web3]:
     """A `Web3` for this test's branch of each chain, by name. `main` has the chain of `praline_w3`."""
     from web3 import Web3
 
     from ._provider import PralineProvider
 
-    provider = PralineProvider._on(_praline_branch)
-    return {name: Web3(provider.chain(name)) for name in _praline_branch.urls()}
+    provider = PralineProvider._on(_praline_branch())
+    return {name: Web3(provider.chain(name)) for name in _praline_branch().urls()}
 
 
 @pytest.hookimpl(hookwrapper=True)

@@ -1,7 +1,7 @@
 """The providers for web3.py."""
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, cast
 
 from web3.providers.async_base import AsyncJSONBaseProvider
@@ -22,6 +22,8 @@ KEYS = {"source": "from", "chain_id": "chainId", "block_time": "blockTime"}
 class _OnChain:
     # The provider of a named chain follows the one that made it, which the plugin moves to each test's branch.
     _leader: "_OnChain | None" = None
+    # For the plugin's providers, this function chooses the chain of each request.
+    _choose: Callable[[], Chain] | None = None
 
     def __init__(self, *unexpected: "Never", **options: Any) -> None:
         """Starts a node. The keywords are the flags of `praline`, such as `chain_id=5` and `no_mining=True`."""
@@ -34,17 +36,18 @@ class _OnChain:
         self._own = new_chain(options)
 
     @classmethod
-    def _on(cls, chain: Chain) -> "Self":
+    def _on(cls, chain: Chain, choose: Callable[[], Chain] | None = None) -> "Self":
         provider = cls.__new__(cls)
         super(_OnChain, provider).__init__()
         provider._own = chain
+        provider._choose = choose
         return provider
 
     @property
     def _chain(self) -> Chain:
         if self._leader:
             self._own = self._leader._chain.named(self._own.name)
-        return self._own
+        return self._choose() if self._choose else self._own
 
     def chain(self, name: str | int) -> "Self":
         """Returns a provider for a named chain, or for `main`, that ends with this one. A branch has only its set."""
@@ -69,7 +72,7 @@ class _OnChain:
             if _call_trees.current:
                 # This saves the trees, in case the test fails later.
                 _call_trees.current.text()
-            self._own.close()
+            self._chain.close()
 
     @property
     def url(self) -> str:
