@@ -180,6 +180,14 @@ for (const version of [2, 3]) {
           return facts;
         }
 
+        const forked = { ...network, forking: { url: upstream.url } };
+        const { program } = await serve(t, {
+          network: forked,
+          praline: { flags: ['--number', '5'] },
+        });
+        await program.until(/not applied.*: `--number`\n/g);
+        await program.stop();
+
         for (const forking of [undefined, { url: upstream.url, blockNumber: 2 }]) {
           const wanted = await factsOf(forking, [], true);
           for (const flags of [[], ['--state', join(temporary(t), 'chain.json')]]) {

@@ -14,7 +14,7 @@ const { post } = require('../network.cjs');
 const { NodeProcess, makeFolder, removeFolder } = require('../node-process.cjs');
 const { Provider } = require('../provider.cjs');
 const { privatePath } = require('../secrets.cjs');
-const { warn } = require('./settings.cjs');
+const { warn, withoutOwnSettings } = require('./settings.cjs');
 const { openSocket } = require('./socket.cjs');
 
 /** The variable with the URL at which workers ask for a node. */
@@ -57,8 +57,15 @@ async function start({ name, config, flags, root, block }, shared) {
     writeFileSync(file, config, { mode: 0o600 });
     const args = ['--config', file, '--nodes', '1', ...portFlags(flags), ...storageFlags(flags), '--disable-console-log', ...shared, ...flags];
     if (block !== undefined) args.push('--fork-block-number', block);
-    const child = new NodeProcess(args, { cwd: root, onLine: (line) => logged.size > 0 && console.log(line), path: privatePath(flags) });
-    createInterface(child.child.stderr).on('line', (line) => line.startsWith('Warning: ') && warn(line.replace('Warning: ', '')));
+    const onLine = (/** @type {string} */ line) => {
+      const shown = logged.size > 0 ? withoutOwnSettings(line, flags) : undefined;
+      if (shown !== undefined) console.log(shown);
+    };
+    const child = new NodeProcess(args, { cwd: root, onLine, path: privatePath(flags) });
+    createInterface(child.child.stderr).on('line', (line) => {
+      const shown = withoutOwnSettings(line, flags);
+      if (shown?.startsWith('Warning: ')) warn(shown.replace('Warning: ', ''));
+    });
     const address = await child.started;
     child.hold(false);
     const provider = providerAt(address, true);

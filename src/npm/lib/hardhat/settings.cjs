@@ -5,6 +5,7 @@
 const { existsSync } = require('node:fs');
 const { join } = require('node:path');
 const { performance } = require('node:perf_hooks');
+const { among } = require('../branch-flags.cjs');
 const { configText } = require('../config.cjs');
 const { now } = require('../timers.cjs');
 const { deriveKeys } = require('./keys.cjs');
@@ -147,4 +148,23 @@ function configOf(network, paths, isParent = false) {
   return configText({ config, accounts: accountsOf(network) }, []);
 }
 
-module.exports = { chosenDate, configOf, intervalOf, warn };
+/** How a node names the keys of `configOf` that a fork ignores, by the flag that also sets each. */
+const IGNORED_BY_FORKS = {
+  '--timestamp': '`--timestamp` (`chain.clock`)',
+  '--disable-default-create2-deployer': '`--disable-default-create2-deployer`',
+};
+
+/**
+ * Removes the flags that the user never gave from a node's warning about a fork. Returns `undefined` if none is left.
+ * @type {(line: string, flags: string[]) => string | undefined}
+ */
+function withoutOwnSettings(line, flags) {
+  const [, start, list] = /^(.*not applied, because a fork .*?: )(.*)/.exec(line) ?? [];
+  if (!start) return line;
+
+  const own = Object.entries(IGNORED_BY_FORKS).flatMap(([flag, name]) => (among(flags, [flag]).length > 0 ? [] : name));
+  const left = list.split(', ').filter((name) => !own.includes(name));
+  return left.length > 0 ? start + left.join(', ') : undefined;
+}
+
+module.exports = { chosenDate, configOf, intervalOf, warn, withoutOwnSettings };
