@@ -145,6 +145,24 @@ for (const version of [2, 3]) {
     });
 
     if (version === 2) {
+      test("a fork opens a directory that was made without the config's plain chain", async (t) => {
+        const upstream = await startNode(t, ['--nodes', '1', '--ephemeral']);
+        const forking = { url: upstream.url };
+        const flags = ['--data-dir', temporary(t)];
+
+        // The first start has the node's defaults, with which 0.9 made the directory of any fork.
+        for (const [chainId, head] of [
+          [31337, '0x1'],
+          [99, '0x2'],
+        ]) {
+          const settings = { network: { forking, chainId }, praline: { flags } };
+          const { call, program } = await serve(t, settings);
+          await call('evm_mine');
+          assert.equal(await call('eth_blockNumber'), head);
+          await program.stop();
+        }
+      });
+
       test("a reset to or from a fork has Hardhat's effects, with and without flags", async (t) => {
         const other = ['--hardfork', 'cancun', '--chain-id', '77', '--no-create2'];
         const upstream = await startNode(t, ['--nodes', '1', '--ephemeral', ...other]);

@@ -147,12 +147,12 @@ class HardhatChain extends EventEmitter {
     const { paths, flags, decodeLogs } = this.#project;
     const order = {
       name: this.#name,
-      config: configOf({ ...this.#network, forking }, paths, !this.#isServed),
+      config: configOf({ ...this.#network, forking }, paths, this.#isServed ? 'both' : 'parent'),
       flags: this.#isServed ? flags : flagsForTests(flags, paths.root),
       root: paths.root,
       block: forking?.enabled ? forking.blockNumber?.toString() : undefined,
     };
-    const place = await (this.#isServed ? this.#startNode(order) : this.#makeBranch(order, forking?.enabled));
+    const place = await (this.#isServed ? this.#startNode(order, forking) : this.#makeBranch(order, forking?.enabled));
     place.provider.on('message', (message) => {
       this.emit('notification', message.data);
       this.emit('message', message);
@@ -164,9 +164,14 @@ class HardhatChain extends EventEmitter {
     return (this.#place = { ...place, quiet: providerAt(place.address, true), printer: new ConsolePrinter(this.#call, decodeLogs) });
   }
 
-  /** @type {(order: import('./nodes.cjs').Order) => Promise<Place>} */
-  async #startNode(order) {
-    const node = await ownNodeFor(order);
+  /** @type {(order: import('./nodes.cjs').Order, forking?: Network) => Promise<Place>} */
+  async #startNode(order, forking) {
+    const node = await ownNodeFor(order).catch((error) => {
+      // The directory of a fork may lack the config's settings for a plain chain, as those of 0.9 do.
+      if (!forking?.enabled || !/ was made with /.test(error.message)) throw error;
+      const config = configOf({ ...this.#network, forking }, this.#project.paths, 'fork');
+      return ownNodeFor({ ...order, config }).catch(() => Promise.reject(error));
+    });
     console.log(`Praline's block explorer is at http://${node.address}`);
     const end = () => node.provider.disconnect().then(() => node.process.stop());
     return { address: node.address, provider: providerAt(node.address), end };

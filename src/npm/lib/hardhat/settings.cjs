@@ -88,9 +88,10 @@ const defined = (entries) => Object.fromEntries(Object.entries(entries).filter((
  * Returns the text of a node's config. It lacks the block of a fork, so that forks of one network share a node.
  * @param {Network} network
  * @param {Paths} paths
- * @param {boolean} [isParent] whether only branches are used, so that the main chain must not move
+ * @param {'parent' | 'both' | 'fork'} use a `parent` serves only branches, so its main chain must not move. With `both`, a reset
+ *   can switch between a plain chain and a fork.
  */
-function configOf(network, paths, isParent = false) {
+function configOf(network, paths, use) {
   for (const [name, [isSet, instead]] of Object.entries(UNPASSED)) {
     if (isSet(network)) warn(`the setting \`${name}\` is not passed to the node: ${instead}`);
   }
@@ -101,9 +102,8 @@ function configOf(network, paths, isParent = false) {
   const gasLimit = network.blockGasLimit || undefined;
   const size = network.allowUnlimitedContractSize ? 'none' : undefined;
   const date = chosenDate(network);
-  // Tests get another node for a reset to or from a fork, but the node of `hardhat node` may have to serve both.
-  const mayBePlain = !forking?.enabled || !isParent;
-  const mayFork = forking?.enabled || !isParent;
+  const mayBePlain = !forking?.enabled || use === 'both';
+  const mayFork = forking?.enabled || use === 'both';
   const plain = {
     chain_id: chainId,
     network_id: networkId,
@@ -112,7 +112,6 @@ function configOf(network, paths, isParent = false) {
     base_fee: initialBaseFeePerGas,
     genesis_timestamp: date,
     clock: date === undefined ? undefined : 'genesis',
-    create2_deployer: false,
   };
   const forked = { own_chain_id: chainId, own_network_id: networkId, rules: hardfork, own_gas_limit: gasLimit, own_base_fee: initialBaseFeePerGas };
   const headers = Object.entries(forking?.httpHeaders ?? {}).map(([name, value]) => `${name}: ${value}`);
@@ -125,10 +124,11 @@ function configOf(network, paths, isParent = false) {
       code_size_limit: size,
       initcode_size_limit: size,
       enforce_block_gas_limit: network.blockGasLimit !== false && network.transactionGasCap !== false,
+      create2_deployer: false,
     }),
     mining: {
       automine: mining.auto,
-      interval_ms: isParent ? 0 : intervalOf(network),
+      interval_ms: use === 'parent' ? 0 : intervalOf(network),
       order: mining.mempool.order === 'fifo' ? 'fifo' : 'fees',
       share_timestamps: Boolean(network.allowBlocksWithSameTimestamp),
     },
