@@ -308,8 +308,13 @@ impl<RT: AsyncRuntime> Consensus<RT> {
     /// until it wins a Pre-Vote, even if that member has restarted and leads no more.
     #[doc(hidden)]
     pub fn leader_is_silent(&self, age: Duration) -> bool {
-        let lease = Duration::from_millis(self.raft.config().election_timeout_max);
-        self.silence.current() > age.max(lease * 2)
+        self.silence.current() > age.max(self.election_timeout())
+    }
+
+    /// Returns the longest election timeout, of which openraft's setting is half.
+    #[doc(hidden)]
+    pub fn election_timeout(&self) -> Duration {
+        2 * Duration::from_millis(self.raft.config().election_timeout_max)
     }
 
     /// Requests a checkpoint of the application. The log before it may then be purged.

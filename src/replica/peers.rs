@@ -8,8 +8,12 @@ use crate::{
     shared::Shared,
 };
 use alloy::primitives::Bytes;
-use futures::future::BoxFuture;
-use praline_types::{LogIndex, MemberId};
+use futures::{
+    StreamExt as _,
+    future::{BoxFuture, ready},
+    stream::FuturesUnordered,
+};
+use praline_types::{LogIndex, MemberId, Term};
 use std::{
     sync::{Arc, Weak},
     time::Duration,
@@ -85,6 +89,13 @@ impl Peers {
         self.shared.applied.applied().unwrap_or_default()
     }
 
+    /// Returns the leader that this member knows, and its own term.
+    #[doc(hidden)]
+    pub fn leadership(&self) -> (Option<MemberId>, Term) {
+        let view = self.members.log.view();
+        (view.leader, view.term)
+    }
+
     /// Returns the other members, by id.
     pub fn all(&self) -> Vec<Peer> {
         let members = self.members.membership().members.into_iter();
@@ -101,6 +112,23 @@ impl Peers {
             .filter(|(id, _)| *id != self.own())
             .map(peer)
             .collect()
+    }
+
+    /// Returns whether another member is lost. The last pulses may predate a crash, so this asks
+    /// all members again, and waits for at most one election timeout.
+    #[doc(hidden)]
+    pub async fn is_any_lost(&self) -> bool {
+        let peers = self.all();
+        if peers.iter().any(|peer| !peer.responds) {
+            return true;
+        }
+
+        let limit = self.members.log.election_timeout();
+        let asked = peers
+            .iter()
+            .map(|peer| self.contact.answers(peer.id, limit));
+        let asked: FuturesUnordered<_> = asked.collect();
+        asked.any(|has_answered| ready(!has_answered)).await
     }
 
     /// Returns whether a member is known to have a lower protocol.

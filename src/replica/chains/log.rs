@@ -150,6 +150,10 @@ impl ReplicatedLog for ChainLog {
         self.cluster.leader_is_silent(age)
     }
 
+    fn election_timeout(&self) -> Duration {
+        self.cluster.election_timeout()
+    }
+
     fn waiting(&self) -> Option<String> {
         self.cluster.waiting()
     }

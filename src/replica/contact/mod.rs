@@ -179,7 +179,8 @@ impl Contact {
             return;
         }
         let others = voters.iter().filter(|id| **id != own);
-        let mut asked: FuturesUnordered<_> = others.map(|id| self.ask(*id)).collect();
+        let mut asked: FuturesUnordered<_> =
+            others.map(|id| self.ask(*id, REQUEST_LIMIT)).collect();
         while !is_compared()
             && let Some(response) = asked.next().await
         {
@@ -187,8 +188,14 @@ impl Contact {
         }
     }
 
+    /// Returns whether a member answers a new request within `limit`.
+    pub(crate) async fn answers(&self, member: MemberId, limit: Duration) -> bool {
+        let (_, _, response) = self.ask(member, limit).await;
+        response.is_some()
+    }
+
     /// Sends a request that earlier versions serve, too. This version adds its pulse to the response.
-    fn ask(&self, member: MemberId) -> BoxFuture<'static, Asked> {
+    fn ask(&self, member: MemberId, limit: Duration) -> BoxFuture<'static, Asked> {
         let request = message::encode(&Request::Applied {
             index: 0,
             limit_ms: 0,
@@ -197,7 +204,7 @@ impl Contact {
         let response = self
             .members
             .log
-            .call(member, request.unwrap_or_default(), REQUEST_LIMIT);
+            .call(member, request.unwrap_or_default(), limit);
         let pulse = |bytes: &[u8]| match message::decode_with::<(Response, Option<Pulse>), _>(bytes)
         {
             Ok(((_, pulse), memory)) => Some(pulse.map(|pulse| Pulse { memory, ..pulse })),
@@ -344,7 +351,7 @@ async fn run(weak: Weak<Contact>) -> Option<()> {
             }
             if is_reachable && *pause <= now_ms {
                 *pause = u64::MAX;
-                asked.push(contact.ask(member));
+                asked.push(contact.ask(member, REQUEST_LIMIT));
             }
         }
         contact.judge();

@@ -65,6 +65,11 @@ pub trait ReplicatedLog: Send + Sync + fmt::Debug + 'static {
     fn leader_is_silent(&self, _age: Duration) -> bool {
         false
     }
+    /// Returns the longest election timeout. A log of one node has none.
+    #[doc(hidden)]
+    fn election_timeout(&self) -> Duration {
+        Duration::ZERO
+    }
     /// Returns why the cluster cannot accept writes, as a message for clients.
     fn waiting(&self) -> Option<String> {
         None

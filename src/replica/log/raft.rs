@@ -57,6 +57,10 @@ impl<RT: AsyncRuntime> ReplicatedLog for RaftLog<RT> {
         self.consensus.leader_is_silent(age)
     }
 
+    fn election_timeout(&self) -> Duration {
+        self.consensus.election_timeout()
+    }
+
     fn status(&self) -> LogStatus {
         let status = self.consensus.status();
         LogStatus {

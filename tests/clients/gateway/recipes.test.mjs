@@ -85,21 +85,28 @@ test('a graceful stop keeps the filters that are being polled (safety)', async (
   assert.deepEqual(new Set(counts), new Set([Number(await rpc(steady, 'eth_blockNumber'))]));
 });
 
-test('a signed send that is repeated after a kill gets its hash', async (t) => {
+test('a signed send that is repeated at once after a failure gets its hash', async (t) => {
   const cluster = await Cluster.start(t);
   const { address, privateKey } = accounts[0];
-  const signed = await new ethers.Wallet(privateKey).signTransaction({
-    to: address,
-    chainId: 31337,
-    gasLimit: 21000,
-    gasPrice: 1e10,
-  });
-  const sendAt = (index) => rpc(cluster.members[index], 'eth_sendRawTransaction', [signed]);
-  const hash = await sendAt(0);
-  await assert.rejects(sendAt(1), /nonce too low/);
+  for (let nonce = 0; nonce < 8; nonce += 1) {
+    const signed = await new ethers.Wallet(privateKey).signTransaction({
+      to: address,
+      nonce,
+      chainId: 31337,
+      gasLimit: 21000,
+      gasPrice: 1e10,
+    });
+    const sendAt = (index) => rpc(cluster.members[index], 'eth_sendRawTransaction', [signed]);
+    await rpc(cluster.members[1], 'cluster_transferLeader', [`node${1 + (nonce % 3)}`]);
+    const hash = await sendAt(0);
+    await assert.rejects(sendAt(1), /nonce too low/);
 
-  await cluster.strike('kill', 0);
-  assert.equal(await sendAt(1), hash);
+    // The repeat does not wait for the end of the process.
+    const striking = cluster.strike(nonce % 2 ? 'freeze' : 'kill', 0);
+    assert.equal(await sendAt(1), hash);
+    const repair = await striking;
+    await repair();
+  }
 });
 
 test('one process reports a lost member, the new leader and the return, each once', async (t) => {

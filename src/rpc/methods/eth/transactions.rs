@@ -255,13 +255,14 @@ fn note_acknowledged(call: &Call, hash: B256) {
 async fn is_repeated(call: &Call, hash: B256) -> bool {
     /// The age up to which a mined transaction counts, by the chain's time.
     const SECONDS_MAX: u64 = 30;
-    let peers = call
-        .node
-        .peers()
-        .filter(|_| call.key.is_none() && call.branch.is_none());
-    if !peers.is_some_and(|peers| peers.all().iter().any(|peer| !peer.responds)) {
+
+    // A key already makes a retry safe, and a branch has no other members.
+    if call.key.is_some() || call.branch.is_some() {
         return false;
     }
+    let Some(peers) = call.node.peers() else {
+        return false;
+    };
 
     // A client that has got the hash from this member sends its transaction again on purpose.
     if !call.caller.is_forwarded && call.node.acknowledged.lock().contains(&hash) {
@@ -274,8 +275,9 @@ async fn is_repeated(call: &Call, hash: B256) -> bool {
     };
     let (chain, mined) = (view.chain(), view.transaction(hash).ok().flatten());
     let oldest = chain.head().header.timestamp.saturating_sub(SECONDS_MAX);
-    chain.pool().get(&hash).is_some()
-        || mined.is_some_and(|(block, _)| block.header.timestamp >= oldest)
+    let is_recent = chain.pool().get(&hash).is_some()
+        || mined.is_some_and(|(block, _)| block.header.timestamp >= oldest);
+    is_recent && Box::pin(peers.is_any_lost()).await
 }
 
 async fn submitted(call: &Call, write: Write) -> RpcResult {
