@@ -221,6 +221,8 @@ pub(super) struct ClusterConfig {
     pub(super) late_ms: Vec<u64>,
     /// The share of clients that disconnect before they get a response, in thousandths.
     pub(super) leaving: u64,
+    /// The time after which a copy of each acknowledged write arrives, under the same key.
+    pub(super) late_copy_after: Option<Duration>,
     /// Whether nodes restart with the members of their first config.
     pub(super) keeps_config: bool,
     /// The number of writes to an earlier cluster with the same config; 0: there was none.
@@ -259,6 +261,7 @@ impl Default for ClusterConfig {
             timeout_ms: 2_500,
             late_ms: Vec::new(),
             leaving: 0,
+            late_copy_after: None,
             keeps_config: false,
             foreign_writes: 0,
             responds_in_time: false,

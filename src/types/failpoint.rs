@@ -130,7 +130,7 @@ pub fn run_with<T>(failpoint: Failpoint, work: impl FnOnce() -> T) -> T {
     result
 }
 
-/// The failpoints of named chains. [`Failpoint`] is released, and cannot grow.
+/// The failpoints of named and of pruning chains. [`Failpoint`] is released, and cannot grow.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -141,6 +141,8 @@ pub enum ChainFailpoint {
     OpenAfterSnapshot,
     /// Serves a deleted chain that is still in memory, also after its name was given to another one.
     OpenAfterDeletion,
+    /// Lets pruning drop the outcome of a write while a repeat of it may still be on its way.
+    OutcomesDroppedEarly,
 }
 
 thread_local! {

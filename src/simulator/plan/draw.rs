@@ -116,6 +116,7 @@ impl ClusterConfig {
             trials: trials(random, conditions, timeout_ms),
             is_amsterdam: false,
             habits: 0,
+            late_copy_after: None,
             kept_blocks: None,
             kept_seconds: None,
             has_chains: false,

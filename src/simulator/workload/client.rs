@@ -14,17 +14,23 @@ use crate::{
     },
 };
 use futures::future::{Either, select};
-use praline_chain::{Rejection, command::Command};
+use praline_chain::{
+    Rejection,
+    command::{Command, Outcome},
+};
 use praline_replica::api::{Backend as _, WriteError};
+use praline_types::RequestId;
 use std::{pin::pin, time::Duration};
 
 /// Starts an operation at a node and returns its number. The response is recorded in the history, unless the node stops
-/// first or the client disconnects after `hang_up_after`.
+/// first or the client disconnects after `hang_up_after`. With `late_copy_after`, a write has a key,
+/// and arrives a second time.
 pub(crate) fn send(
     process: &Process,
     (history, invariants): (&History, &Invariants),
     operation: Operation,
     hang_up_after: Option<Duration>,
+    late_copy_after: Option<Duration>,
 ) -> u64 {
     let number = history.begin(process.owner.node, |number| match operation {
         Operation::Push(key) => Request::Push {
@@ -36,7 +42,13 @@ pub(crate) fn send(
     });
     let (process, history, invariants) = (process.clone(), history.clone(), invariants.clone());
     executor::spawn_for(process.owner, number, async move {
-        let response = pin!(execute(&process, &invariants, operation, number));
+        let response = pin!(execute(
+            &process,
+            &invariants,
+            operation,
+            number,
+            late_copy_after
+        ));
         let reply = match hang_up_after {
             None => response.await,
             Some(hang_up_after) => match select(response, Timer::after(hang_up_after)).await {
@@ -54,6 +66,7 @@ async fn execute(
     invariants: &Invariants,
     operation: Operation,
     number: u64,
+    late_copy_after: Option<Duration>,
 ) -> Reply {
     match operation {
         Operation::Fork => return forked_network::fork(&process.replica).await,
@@ -66,11 +79,13 @@ async fn execute(
     let Some(write) = write(process, operation, number) else {
         return read(process, operation).await;
     };
-    let written = match super::habits::with_rule(&process.replica.local(), write, number) {
-        Command::Write(write) => process.replica.write(write),
-        Command::Extension(extension) => process.replica.write_extension(extension),
+    let command = super::habits::with_rule(&process.replica.local(), write, number);
+    let written = match (command, late_copy_after) {
+        (command, Some(delay)) => write_with_late_copy(process, command, number, delay).await,
+        (Command::Write(write), None) => process.replica.write(write).await,
+        (Command::Extension(extension), None) => process.replica.write_extension(extension).await,
     };
-    match written.await {
+    match written {
         Ok(outcome) => Reply::Done(outcome),
         Err(WriteError::Rejected(rejection)) => {
             if matches!(rejection, Rejection::MissingFacts(_)) {
@@ -83,6 +98,26 @@ async fn execute(
             may_happen: unavailable.may_happen,
         },
     }
+}
+
+/// Writes under a key. After a success, the node gets the same write again, as it would from a
+/// proxy's connection whose link was cut.
+async fn write_with_late_copy(
+    process: &Process,
+    command: Command,
+    number: u64,
+    delay: Duration,
+) -> Result<Outcome, WriteError> {
+    // The checks find an operation by the first half of its ids.
+    let key = RequestId((u128::from(number) << 64).to_be_bytes());
+    let outcome = process.replica.write_once(command.clone(), key).await?;
+
+    let replica = process.replica.clone();
+    executor::spawn(async move {
+        Timer::after(delay).await;
+        drop(replica.write_once(command, key).await);
+    });
+    Ok(outcome)
 }
 
 async fn read(process: &Process, operation: Operation) -> Reply {

@@ -149,6 +149,7 @@ struct Inner {
     /// See [`ClusterConfig`].
     keeps_config: bool,
     leaving: u64,
+    late_copy_after: Option<Duration>,
     foreign: Option<EndedCluster>,
 }
 
@@ -195,6 +196,7 @@ impl Cluster {
             closed: false,
             keeps_config: config.keeps_config,
             leaving: config.leaving,
+            late_copy_after: config.late_copy_after,
             foreign,
         };
         let cluster = Self {
@@ -276,11 +278,13 @@ impl Cluster {
             let leaves = random.chance(leaving);
             leaves.then(|| Duration::from_micros(random.below(HANG_UP_MAX_US)))
         });
+        let late_copy_after = self.inner.borrow().late_copy_after;
         Some(client::send(
             &process,
             (&self.history, &self.invariants),
             operation,
             hang_up_after,
+            late_copy_after,
         ))
     }
 
