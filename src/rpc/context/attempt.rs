@@ -25,6 +25,8 @@ pub(crate) struct Attempt {
     may_have_effect: AtomicBool,
     /// A gateway repeats the request after any outage, and not only in a partition.
     pub(crate) is_of_gateway: bool,
+    /// Whether an earlier attempt may have passed a write on to the leader.
+    pub(crate) is_repeat: bool,
     /// The permit that holds back the later calls of its socket.
     turn: Mutex<Option<OwnedSemaphorePermit>>,
     subscriptions: Mutex<Vec<(String, Option<String>)>>,
@@ -38,9 +40,10 @@ impl Attempt {
         }
     }
 
-    pub(crate) fn of_gateway(key: Option<&[u8]>, turn: Option<OwnedSemaphorePermit>) -> Self {
+    pub(crate) fn of_gateway(key: Option<&[u8]>, is_repeat: bool, turn: Option<OwnedSemaphorePermit>) -> Self {
         Self {
             is_of_gateway: true,
+            is_repeat,
             turn: Mutex::new(turn),
             ..Self::new(key)
         }
@@ -155,6 +158,11 @@ impl CallKey {
 
     fn numbered_id(&self, number: u32, content: &[u8]) -> RequestId {
         request_id([&self.hash[..], &number.to_be_bytes(), content])
+    }
+
+    /// Returns the id that the call's next write gets if it is a transaction.
+    pub(crate) fn id_of_next_transaction(&self) -> RequestId {
+        self.numbered_id(self.numbered.load(Relaxed), &[])
     }
 
     /// Returns the hash of the call's next transaction, and skips its writes, if an earlier attempt has sent it.

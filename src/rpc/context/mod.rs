@@ -22,6 +22,7 @@ pub(crate) mod node;
 pub(crate) mod old_states;
 pub(crate) mod peers;
 pub(crate) mod quota;
+mod repeated_sends;
 pub(crate) mod report;
 pub(crate) mod rules;
 pub(crate) mod session;

@@ -6,6 +6,7 @@
 mod chains;
 pub(crate) mod config;
 mod contracts;
+mod fence;
 pub mod gateway;
 mod host;
 mod http;
@@ -340,7 +341,15 @@ where
     let own = Arc::clone(&link);
     let service = service_fn(move |request| {
         let (shared, link) = (Arc::clone(&shared), Arc::clone(&own));
-        async move { http::respond(request, &shared, &link).await }
+        async move {
+            // The member that relays a request also fences it.
+            match shared.leases.enter(request.headers()) {
+                Some(fence) if link.front.is_none() => {
+                    http::respond_fenced(request, fence, &shared, &link).await
+                }
+                _ => http::respond(request, &shared, &link).await,
+            }
+        }
     });
     let connection = http_builder(limits)
         .serve_connection(TokioIo::new(stream), service)

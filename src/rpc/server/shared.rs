@@ -1,6 +1,6 @@
 //! Holds the state of the server that its connections share, and the state of each connection.
 
-use super::{incoming::Incoming, streams::Streams};
+use super::{fence::Leases, incoming::Incoming, streams::Streams};
 use crate::{
     context::{Context, access::Policy, caller::Caller, quota::threads_of_connection},
     endpoint::urls::Urls,
@@ -55,6 +55,7 @@ pub(super) struct Common {
     /// Whether paths such as `/1` are branches.
     pub(super) numbered_branches: bool,
     pub(super) stop: watch::Receiver<bool>,
+    pub(super) leases: Leases,
     /// Has a receiver for each open connection.
     pub(super) open_connections: watch::Sender<()>,
     /// The idle connections of this machine.
@@ -93,6 +94,7 @@ impl Shared {
             websockets: config.websockets,
             page: config.page,
             numbered_branches: config.numbered_branches,
+            leases: Leases::new(stop.clone()),
             stop,
             open_connections: watch::Sender::default(),
             local_idle: ConnectionLimiter::default(),

@@ -216,7 +216,7 @@ pub(crate) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> 
         Write::Transaction(transaction) => Some(*transaction.hash()),
         _ => None,
     };
-    let outcome = match (call.send(write).await, estimated) {
+    let outcome = match (call.send_or_refuse_for_good(write).await, estimated) {
         (Err(error), _)
             if let Some(hash) = signed
                 && error.may_happen().is_none()

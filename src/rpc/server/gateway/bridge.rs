@@ -17,7 +17,6 @@ use crate::server::socket::{
     connection::{self, End, Received, Transport as _},
     websocket::Socket,
 };
-use alloy::primitives::B256;
 use futures::{FutureExt as _, future::BoxFuture};
 use hyper::{body::Bytes, header::HeaderValue, upgrade::OnUpgrade};
 use praline_types::Reservation;
@@ -31,7 +30,8 @@ const SUBSCRIPTION_BYTES: usize = 256;
 
 struct Bridge {
     request: Arc<Forwarded>,
-    cluster: B256,
+    /// The socket's latest connection to a member.
+    route: Route,
     /// The id of the chain, if the socket can move. Otherwise its messages pass unchanged.
     chain: Option<HeaderValue>,
     calls: BTreeMap<u64, Unanswered>,
@@ -139,7 +139,7 @@ impl Bridge {
     fn new(request: &Arc<Forwarded>, route: &Route, accepted: &reqwest::Response) -> Self {
         Self {
             request: Arc::clone(request),
-            cluster: route.cluster,
+            route: *route,
             chain: accepted.headers().get(wire::CHAIN).cloned(),
             calls: BTreeMap::new(),
             last_call: 0,
@@ -185,6 +185,7 @@ impl Bridge {
             Link::Open(uplink) => uplink.next().await,
             Link::Moving(moving) => {
                 let mut uplink = moving.await?;
+                self.route = uplink.route;
                 self.calls
                     .values()
                     .for_each(|call| uplink.queue(call.numbered.clone()));
@@ -278,10 +279,20 @@ impl Bridge {
         for (number, call) in &mut self.calls {
             call.retry.note_failure(*number < first_unstarted);
         }
+
         let request = Arc::clone(&self.request);
-        Ok(Link::Moving(
-            Uplink::resume(request, self.cluster, chain, self.subscription_list()).boxed(),
-        ))
+        let left = self.route;
+        let has_calls = !self.calls.is_empty();
+        let begun = self.calls.iter().rfind(|(_, call)| call.retry.may_happen());
+        let last_repeated = begun.map(|(number, _)| *number);
+        let subscriptions = self.subscription_list();
+        let moving = async move {
+            if has_calls {
+                request.gateway.members.revoke(left, true).await;
+            }
+            Uplink::resume(request, left.cluster, chain, subscriptions, last_repeated).await
+        };
+        Ok(Link::Moving(moving.boxed()))
     }
 
     fn expire_while_moving(&mut self) {

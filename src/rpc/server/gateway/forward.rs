@@ -3,7 +3,7 @@
 use super::{
     Connection, Gateway, Memory, bridge,
     retry::{PAUSE, Retry},
-    wire,
+    wire::{self, Ticket},
 };
 use crate::{
     protocol::limits::Group,
@@ -63,14 +63,17 @@ pub(super) struct Forwarded {
 pub(super) struct Route {
     pub(super) cluster: B256,
     pub(super) member: usize,
+    pub(super) ticket: Ticket,
 }
 
 /// Why a member has not served a request.
 pub(super) enum Failure {
     /// The request has had no effect.
     Refused,
-    /// The request may have an effect.
+    /// The request may have an effect, but the member has stopped working on it.
     Interrupted,
+    /// The request may have an effect, and the member may still be working on it.
+    Disconnected,
     /// Another member may have the branch or the chaos URL.
     NotOwner,
 }
@@ -209,19 +212,30 @@ impl Forwarded {
                     return Err(retry);
                 }
 
-                let route = Route {
-                    cluster: cluster.unwrap_or_default(),
-                    member,
+                if members.is_lost(member, !is_owned) {
+                    continue;
+                }
+
+                let last_repeated = retry.may_happen().then_some(0);
+                let route = members.route(cluster.unwrap_or_default(), member, last_repeated);
+                let given_up = async {
+                    members.lost(member, !is_owned).await;
+                    members.revoke(route, false).await;
                 };
                 let answer = tokio::select! {
                     biased;
-                    () = members.lost(member, !is_owned) => Err(Failure::Interrupted),
                     answer = self.attempt(route, finds_owner) => answer,
+                    () = given_up => Err(Failure::Interrupted),
                 };
                 match answer {
                     Ok(answer) => return Ok(answer),
                     Err(Failure::NotOwner) => is_owned = true,
-                    Err(failure) => retry.note_failure(matches!(failure, Failure::Interrupted)),
+                    Err(Failure::Refused) => retry.note_failure(false),
+                    Err(Failure::Interrupted) => retry.note_failure(true),
+                    Err(Failure::Disconnected) => {
+                        members.revoke(route, true).await;
+                        retry.note_failure(true);
+                    }
                 }
             }
 
@@ -254,6 +268,10 @@ impl Forwarded {
             headers.insert(wire::FIND_OWNER, 1.into());
         }
 
+        let lease = self.gateway.members.attempts[route.member].lease();
+        headers.insert(wire::LEASE, wire::to_header(&lease));
+        headers.insert(wire::TICKET, wire::to_header(&route.ticket));
+
         let member = &self.gateway.members.all[route.member];
         let request = member
             .client
@@ -266,15 +284,16 @@ impl Forwarded {
         {
             Ok(response) => response,
             Err(error) if error.is_connect() || error.is_builder() => return Err(Failure::Refused),
-            Err(_) => return Err(Failure::Interrupted),
+            Err(_) => return Err(Failure::Disconnected),
         };
 
         let is_probe = self.path.starts_with("/readyz");
         match response.status().as_u16() {
             _ if is_probe || response.headers().contains_key(wire::INJECTED) => Ok(response),
             421 => Err(Failure::NotOwner),
-            503 if !response.headers().contains_key(wire::MAY_HAPPEN) => Err(Failure::Refused),
-            502..=504 => Err(Failure::Interrupted),
+            503 if response.headers().contains_key(wire::MAY_HAPPEN) => Err(Failure::Interrupted),
+            503 => Err(Failure::Refused),
+            502 | 504 => Err(Failure::Disconnected),
             _ => Ok(response),
         }
     }

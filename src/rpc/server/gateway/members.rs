@@ -3,15 +3,19 @@
 //! Only a probe decides that a member is frozen or cut off, so a request may take any time. The
 //! choice stays until that member fails, because branches and recent failures live in its memory.
 
-use super::wire::{PROBE_QUERY, Report};
+use super::{
+    attempts::Attempts,
+    forward::Route,
+    wire::{self, Lease, PROBE_QUERY, Report, Ticket},
+};
 use alloy::primitives::B256;
 use futures::future::join_all;
 use http_body_util::{BodyExt as _, Limited};
 use praline_types::majority;
-use std::{error::Error, iter::successors, sync::Arc, time::Duration};
+use std::{error::Error, io, iter::successors, sync::Arc, time::Duration};
 use tokio::{
     sync::watch,
-    time::{Instant, sleep},
+    time::{Instant, timeout},
 };
 
 const PROBE_PERIOD: Duration = Duration::from_millis(200);
@@ -37,6 +41,15 @@ pub enum GatewayError {
     /// Two URLs lead to different chains.
     #[error("{0} and {1} belong to different clusters; name the members of one cluster")]
     DifferentClusters(String, String),
+}
+
+/// Why a probe has brought no report.
+#[derive(Debug)]
+struct ProbeFailure {
+    /// The description for the terminal.
+    reason: String,
+    /// Whether nothing listens at the member's port.
+    is_refused: bool,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -71,6 +84,8 @@ struct View {
 #[derive(derive_more::Debug)]
 pub(super) struct Members {
     pub(super) all: Vec<GatewayMember>,
+    /// The attempts at each of these members.
+    pub(super) attempts: Vec<Attempts>,
     view: watch::Sender<View>,
     #[debug(skip)]
     print: Box<dyn Fn(&str) + Send + Sync>,
@@ -81,7 +96,9 @@ impl Members {
         all: Vec<GatewayMember>,
         print: Box<dyn Fn(&str) + Send + Sync>,
     ) -> Result<Arc<Self>, GatewayError> {
-        let reports = join_all(all.iter().map(GatewayMember::probe)).await;
+        let attempts: Vec<_> = all.iter().map(|_| Attempts::new()).collect();
+        let probes = all.iter().zip(&attempts);
+        let reports = join_all(probes.map(|(member, attempts)| member.probe(attempts))).await;
         let mut clusters = (all.iter().zip(&reports)).filter_map(|(member, report)| {
             Some((member.origin.clone(), report.as_ref().ok()?.cluster?))
         });
@@ -100,21 +117,23 @@ impl Members {
             last_ready: Instant::now(),
             is_outage: false,
         });
-        let members = Arc::new(Self { all, view, print });
+        let members = Arc::new(Self { all, attempts, view, print });
         for (index, report) in reports.into_iter().enumerate() {
             members.observe(index, report);
             let members = Arc::clone(&members);
             tokio::spawn(async move {
+                let attempts = &members.attempts[index];
                 loop {
-                    sleep(PROBE_PERIOD).await;
-                    members.observe(index, members.all[index].probe().await);
+                    drop(timeout(PROBE_PERIOD, attempts.wants_probe.notified()).await);
+                    members.observe(index, members.all[index].probe(attempts).await);
                 }
             });
         }
         Ok(members)
     }
 
-    fn observe(&self, index: usize, report: Result<Report, String>) {
+    fn observe(&self, index: usize, report: Result<Report, ProbeFailure>) {
+        let report = report.map_err(|failure| failure.reason);
         self.view.send_if_modified(|view| {
             let before = (view.members[index].health, view.cluster, view.is_outage);
             view.identify(index, report.as_ref().ok(), &self.print);
@@ -144,23 +163,56 @@ impl Members {
         usable
     }
 
-    /// Resolves when it no longer makes sense to wait for a member.
+    /// Begins an attempt at a member; see [`Ticket::last_repeated`].
+    pub(super) fn route(&self, cluster: B256, member: usize, last_repeated: Option<u64>) -> Route {
+        let ticket = Ticket {
+            attempt: self.attempts[member].next_number(),
+            last_repeated,
+            can_move: self.has_ready(),
+        };
+        Route {
+            cluster,
+            member,
+            ticket,
+        }
+    }
+
+    /// Gives an attempt up; see [`Attempts::revoke`].
+    pub(super) async fn revoke(&self, route: Route, is_disconnected: bool) {
+        let attempts = &self.attempts[route.member];
+        attempts.revoke(route.ticket.attempt, is_disconnected).await;
+    }
+
+    pub(super) fn has_ready(&self) -> bool {
+        self.view.borrow().first_ready().is_some()
+    }
+
+    /// Returns whether it no longer makes sense to wait for a member.
+    pub(super) fn is_lost(&self, index: usize, needs_majority: bool) -> bool {
+        self.view.borrow().is_lost(index, needs_majority)
+    }
+
+    /// Resolves when a member [is lost](Self::is_lost).
     pub(super) fn lost(
         &self,
         index: usize,
         needs_majority: bool,
     ) -> impl Future<Output = ()> + use<> {
         let mut views = self.view.subscribe();
-        let is_lost = move |view: &View| match view.members[index].health {
-            Health::Ready => false,
-            Health::Responding => needs_majority && view.first_ready().is_some(),
-            Health::Unusable => view.is_outage || view.first_ready().is_some(),
-        };
+        let is_lost = move |view: &View| view.is_lost(index, needs_majority);
         async move { drop(views.wait_for(is_lost).await) }
     }
 }
 
 impl View {
+    fn is_lost(&self, index: usize, needs_majority: bool) -> bool {
+        match self.members[index].health {
+            Health::Ready => false,
+            Health::Responding => needs_majority && self.first_ready().is_some(),
+            Health::Unusable => self.is_outage || self.first_ready().is_some(),
+        }
+    }
+
     fn first_ready(&self) -> Option<usize> {
         self.members
             .iter()
@@ -250,29 +302,50 @@ impl View {
 }
 
 impl GatewayMember {
-    /// Returns the member's report, or a description of its failure for the terminal.
-    async fn probe(&self) -> Result<Report, String> {
+    /// Sends the member its lease, and renews that with the member's report.
+    async fn probe(&self, attempts: &Attempts) -> Result<Report, ProbeFailure> {
+        let lease = attempts.lease();
+        let report = self.report(&lease).await;
+        match &report {
+            Ok(report) => attempts.renew(&lease, report.clock),
+            Err(failure) => attempts.note_failed_probe(failure.is_refused),
+        }
+        report
+    }
+
+    async fn report(&self, lease: &Lease) -> Result<Report, ProbeFailure> {
         let request = self
             .client
-            .get(format!("{}/readyz?{PROBE_QUERY}", self.origin));
+            .get(format!("{}/readyz?{PROBE_QUERY}", self.origin))
+            .header(wire::LEASE, wire::to_header(lease));
         let response = request
             .timeout(PROBE_LIMIT)
             .send()
             .await
-            .map_err(|error| root_cause(&error))?;
+            .map_err(|error| ProbeFailure::of(&error))?;
         let status = response.status();
         let body = Limited::new(reqwest::Body::from(response), REPORT_BYTES_MAX)
             .collect()
             .await;
-        let body = body.map_err(|error| root_cause(&*error))?.to_bytes();
-        serde_json::from_slice(&body).map_err(|_| match status.as_u16() {
-            403 => "it refuses this host name; add the name to its `--allowed-hosts`".to_owned(),
-            _ => format!("it answers with status {status}, but not as Praline 0.9 or later does"),
+        let body = body.map_err(|error| ProbeFailure::of(&*error))?.to_bytes();
+        serde_json::from_slice(&body).map_err(|_| ProbeFailure {
+            reason: match status.as_u16() {
+                403 => "it refuses this host name; add the name to its `--allowed-hosts`".to_owned(),
+                _ => format!("it answers with status {status}, but not as Praline 0.9 or later does"),
+            },
+            is_refused: false,
         })
     }
 }
 
-fn root_cause(error: &(dyn Error + 'static)) -> String {
-    let causes = successors(Some(error), |&error| error.source());
-    causes.last().unwrap_or(error).to_string()
+impl ProbeFailure {
+    fn of(error: &(dyn Error + 'static)) -> Self {
+        let causes = successors(Some(error), |&error| error.source());
+        let root_cause = causes.last().unwrap_or(error);
+        let kind = root_cause.downcast_ref().map(io::Error::kind);
+        Self {
+            reason: root_cause.to_string(),
+            is_refused: kind == Some(io::ErrorKind::ConnectionRefused),
+        }
+    }
 }

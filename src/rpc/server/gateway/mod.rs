@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! members   probes the members, and chooses one
+//! attempts  numbers the attempts, and revokes those that are given up
 //! forward   sends a request to one member after another, under one key
 //! bridge    keeps a client's WebSocket open while `uplink` moves between members
 //! wire      what the gateway and a member add to the client's messages
@@ -10,6 +11,7 @@
 //! *Invariant.* The gateway has no credentials and grants no rights. A member judges each request
 //! by the client's own headers, and learns whether the client is on another machine.
 
+mod attempts;
 mod bridge;
 mod forward;
 mod members;

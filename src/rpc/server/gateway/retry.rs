@@ -34,6 +34,10 @@ impl Retry {
         self.may_happen |= may_happen;
     }
 
+    pub(super) fn may_happen(&self) -> bool {
+        self.may_happen
+    }
+
     /// Returns whether the message may go to the cluster that has replaced its first one. A write
     /// that may have happened must not, because a restored backup could already contain it.
     pub(super) fn follow_new_cluster(&mut self, message: &[u8], limits: &Limits) -> bool {

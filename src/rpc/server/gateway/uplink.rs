@@ -33,6 +33,7 @@ use tokio_tungstenite::{
 
 /// A WebSocket to a member.
 pub(super) struct Uplink {
+    pub(super) route: Route,
     stream: WebSocketStream<Counted<reqwest::Upgraded>>,
     unsent: VecDeque<Message>,
     lost: BoxFuture<'static, ()>,
@@ -49,6 +50,7 @@ impl Uplink {
         let counted = Counted::new(upgraded, &request.memory().socket_responses);
         let config = websocket::config(request.gateway.limits.answer_bytes);
         Ok(Self {
+            route,
             stream: WebSocketStream::from_raw_socket(counted, Role::Client, Some(config)).await,
             unsent: VecDeque::new(),
             lost: request
@@ -65,6 +67,7 @@ impl Uplink {
         cluster: B256,
         chain: HeaderValue,
         subscriptions: Bytes,
+        last_repeated: Option<u64>,
     ) -> Result<Self, End> {
         let members = &request.gateway.members;
         let attempt = async |route| {
@@ -94,7 +97,7 @@ impl Uplink {
             for member in members.candidates() {
                 let resumed = tokio::select! {
                     () = members.lost(member, true) => Err(End::MemberLost),
-                    resumed = attempt(Route { cluster, member }) => resumed,
+                    resumed = attempt(members.route(cluster, member, last_repeated)) => resumed,
                 };
                 match resumed {
                     Ok(uplink) => return Ok(uplink),

@@ -4,9 +4,14 @@
 //! sets them. A gateway and its members may run different versions, so only add to these forms.
 
 use alloy::primitives::B256;
-use hyper::{body::Bytes, header::HeaderName};
+use hyper::{
+    HeaderMap,
+    body::Bytes,
+    header::{HeaderName, HeaderValue},
+};
 use praline_types::LogIndex;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use std::{collections::BTreeSet, time::Duration};
 use tokio_tungstenite::tungstenite::protocol::frame::coding::CloseCode;
 
 /// Marks a gateway's request, and has the id of the cluster for which it is meant.
@@ -21,6 +26,15 @@ pub(crate) const MAY_HAPPEN: HeaderName = HeaderName::from_static("sec-praline-m
 pub(crate) const INJECTED: HeaderName = HeaderName::from_static("sec-praline-injected");
 /// Accepts a socket that can move between members, and has the id of its chain.
 pub(crate) const CHAIN: HeaderName = HeaderName::from_static("sec-praline-chain");
+/// Has the [`Lease`] of a probe or of an attempt.
+pub(crate) const LEASE: HeaderName = HeaderName::from_static("sec-praline-lease");
+/// Has the [`Ticket`] of an attempt.
+pub(crate) const TICKET: HeaderName = HeaderName::from_static("sec-praline-ticket");
+
+/// The time for which a reading of its clock lets a member work for a gateway.
+pub(crate) const LEASE_TIME: Duration = Duration::from_millis(1400);
+/// The number of revoked attempts that a lease lists. It revokes all attempts before those, too.
+const REVOKED_MAX: usize = 32;
 
 /// The query with which the readiness probe returns a [`Report`].
 pub(crate) const PROBE_QUERY: &str = "gateway";
@@ -35,6 +49,78 @@ pub(crate) struct Report {
     pub(crate) leader: Option<String>,
     /// Why the member cannot serve the chain.
     pub(crate) problem: Option<String>,
+    /// Version 0.9 reports no clock, and ignores leases.
+    pub(crate) clock: Option<Clock>,
+}
+
+/// A reading of a member's clocks, which only that member compares with the present.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Clock {
+    pub(crate) uptime_ms: u64,
+    /// Unlike the uptime, this counts on while a machine is suspended, and across a restart.
+    pub(crate) unix_ms: u64,
+}
+
+/// Tells a member which attempts a gateway still wanted after it had received a [`Clock`].
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Lease {
+    /// A random number, which is the same in all leases of a gateway for one member.
+    pub(crate) holder: u64,
+    pub(crate) clock: Clock,
+    /// The number of revocations so far, by which a member recognizes an outdated lease.
+    pub(crate) revocations: u64,
+    revoked: BTreeSet<u64>,
+    revoked_below: u64,
+}
+
+impl Lease {
+    pub(crate) fn new(holder: u64) -> Self {
+        Self {
+            holder,
+            ..Self::default()
+        }
+    }
+
+    pub(crate) fn revoke(&mut self, attempt: u64) {
+        self.revocations += 1;
+        self.revoked.insert(attempt);
+        if self.revoked.len() > REVOKED_MAX
+            && let Some(oldest) = self.revoked.pop_first()
+        {
+            self.revoked_below = self.revoked_below.max(oldest + 1);
+        }
+    }
+
+    pub(crate) fn has_revoked(&self, attempt: u64) -> bool {
+        attempt < self.revoked_below || self.revoked.contains(&attempt)
+    }
+}
+
+/// Describes one attempt to send a request, or to open a socket.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Ticket {
+    /// The number by which a [`Lease`] revokes the attempt.
+    pub(crate) attempt: u64,
+    /// The last call that an earlier attempt may have begun. An HTTP request counts as call 0.
+    pub(crate) last_repeated: Option<u64>,
+    /// Whether some member was ready, so that one with an injected fault can pass the request on.
+    pub(crate) can_move: bool,
+}
+
+/// Writes a [`Lease`] or a [`Ticket`] for its header.
+pub(crate) fn to_header(value: &impl Serialize) -> HeaderValue {
+    let json = serde_json::to_vec(value).unwrap_or_default();
+    HeaderValue::try_from(json).unwrap_or(HeaderValue::from_static(""))
+}
+
+/// Reads a [`Lease`] or a [`Ticket`]. Gateways of version 0.9 send neither.
+pub(crate) fn from_header<T: DeserializeOwned>(headers: &HeaderMap, name: HeaderName) -> Option<T> {
+    let value = headers.get(name)?;
+    // A member keeps leases, so their size needs a limit.
+    if value.len() > 32 * REVOKED_MAX {
+        return None;
+    }
+    serde_json::from_slice(value.as_bytes()).ok()
 }
 
 /// The place of a notification among those of its subscription, which is equal at all members.

@@ -9,7 +9,8 @@ use crate::{
     endpoint::Endpoint,
     protocol::limits::Limits,
     server::{
-        gateway::wire,
+        fence::ticket_of,
+        gateway::wire::{self, Ticket},
         incoming::{self, Room, SPEED_INTERVAL},
         shared::{Link, Shared},
     },
@@ -42,9 +43,10 @@ pub(super) async fn respond(
     let key = request.headers().get(IDEMPOTENCY_KEY);
     let key = key.map(HeaderValue::as_bytes).filter(|key| !key.is_empty());
     let may_move = caller.is_forwarded && endpoint.node().peers().is_some();
+    let ticket = ticket_of(&request);
     let attempt = (key.is_some() || may_move).then(|| {
         Arc::new(if request.headers().contains_key(wire::CLUSTER) {
-            Attempt::of_gateway(key, None)
+            Attempt::of_gateway(key, ticket.last_repeated.is_some(), None)
         } else {
             Attempt::new(key)
         })
@@ -67,7 +69,21 @@ pub(super) async fn respond(
             response.headers_mut().insert(wire::MAY_HAPPEN, 1.into());
         }
     }
+    pass_on_if_faulty(&mut response, ticket, endpoint);
     response
+}
+
+/// Lets a gateway try another member instead of returning this one's injected status, in the moment
+/// before its probe sees the fault.
+pub(super) fn pass_on_if_faulty(
+    response: &mut Response<Parts>,
+    ticket: Ticket,
+    endpoint: &Endpoint,
+) {
+    let can_move = ticket.can_move && endpoint.is_replicated();
+    if can_move && response.headers_mut().remove(wire::INJECTED).is_some() {
+        *response.status_mut() = StatusCode::SERVICE_UNAVAILABLE;
+    }
 }
 
 /// Responds to a message that was read.

@@ -20,6 +20,7 @@ pub(crate) mod token;
 mod typos;
 
 use super::{
+    fence::Fence,
     gateway::wire,
     shared::{Link, Shared},
     socket::websocket,
@@ -44,6 +45,32 @@ use std::{convert::Infallible, sync::Arc};
 
 /// The beginning of an endpoint path that is a secret from local programs, too.
 const SECRET_PATH: &str = "/secret/";
+
+/// Handles a gateway's attempt for as long as the gateway wants it. The request carries its
+/// [`Fence`] on as an extension, for work that outlives the response.
+pub(super) async fn respond_fenced(
+    mut request: Request<Incoming>,
+    fence: Fence,
+    shared: &Arc<Shared>,
+    link: &Arc<Link>,
+) -> Result<Response<ResponseBody>, Infallible> {
+    let refusal = || {
+        let message = "The gateway may have given up this request.\n";
+        text(StatusCode::SERVICE_UNAVAILABLE, message).map(Either::Left)
+    };
+    if !fence.is_in_time || fence.is_revoked() {
+        return Ok(refusal());
+    }
+
+    request.extensions_mut().insert(fence.clone());
+    if let Some(response) = fence.guard(respond(request, shared, link)).await {
+        return response;
+    }
+    link.slot.park();
+    let mut response = refusal();
+    response.headers_mut().insert(wire::MAY_HAPPEN, 1.into());
+    Ok(response)
+}
 
 /// Handles one HTTP request.
 #[expect(
@@ -94,11 +121,9 @@ pub(super) async fn respond(
         ))
         .await
         {
-            // A relayed socket would also end with this member.
-            Ok(Some(_)) if finds_owner && websocket::is_upgrade(&request) => {
-                refused = misdirected();
-            }
-            Err(_) if finds_owner => refused = misdirected(),
+            // A relayed socket would also end with this member, and a relayed request could reach
+            // its owner late.
+            Ok(Some(_)) | Err(_) if finds_owner => refused = misdirected(),
             Ok(Some(peer)) => {
                 *request.uri_mut() = uri;
                 request

@@ -50,6 +50,7 @@ pub(super) fn ready(shared: &Shared, query: Option<&str>) -> Response<Parts> {
             name: status.name,
             leader: leader.map(|leader| leader.member.name),
             problem,
+            clock: Some(shared.leases.clock()),
         };
         return plain(
             StatusCode::OK,

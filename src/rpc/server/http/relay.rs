@@ -13,7 +13,10 @@ use crate::{
         peers::{Name, Opening},
     },
     endpoint::relay::{owner, silent},
-    server::shared::{Link, Shared, stopped},
+    server::{
+        fence::Fence,
+        shared::{Link, Shared, stopped},
+    },
 };
 use http_body_util::Either;
 use hyper::{
@@ -91,7 +94,13 @@ pub(super) async fn respond(
         let id = u128::from_be_bytes(random(&*node.host).ok()?);
         let stream = shared.streams.connect(peers, peer.id, id, Some(opening));
         let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await.ok()?;
-        tokio::spawn(connection.with_upgrades());
+        let fence = request.extensions_mut().remove::<Fence>();
+        tokio::spawn(async move {
+            match fence {
+                Some(fence) => drop(fence.guard(connection.with_upgrades()).await),
+                None => drop(connection.with_upgrades().await),
+            }
+        });
         sender.send_request(request).await.ok()
     };
     let Some(mut response) = exchange.await else {

@@ -10,7 +10,7 @@ use crate::{
     endpoint::{Endpoint, calls_in},
     methods::table::Concurrency,
     protocol::response::Reply,
-    server::gateway::wire::{self, Note, Position, Resumed},
+    server::gateway::wire::{self, Note, Position, Resumed, Ticket},
 };
 use hyper::body::Bytes;
 use praline_types::LogIndex;
@@ -25,6 +25,7 @@ const TURNS: u32 = 1 << 16;
 pub(super) struct Movable {
     /// The socket's `Idempotency-Key`, from which each call derives its own.
     key: Vec<u8>,
+    ticket: Ticket,
     turns: Arc<Semaphore>,
 }
 
@@ -36,9 +37,10 @@ pub(super) struct Served {
 }
 
 impl Movable {
-    pub(super) fn new(key: &[u8]) -> Self {
+    pub(super) fn new(key: &[u8], ticket: Ticket) -> Self {
         Self {
             key: key.to_vec(),
+            ticket,
             turns: Arc::new(Semaphore::new(TURNS as usize)),
         }
     }
@@ -61,7 +63,8 @@ impl Movable {
         let turn = unconstrained(turn).await.ok()?;
 
         let key = [&self.key[..], &call.to_be_bytes()].concat();
-        let attempt = Arc::new(Attempt::of_gateway(Some(&key), Some(turn)));
+        let is_repeat = Some(call) <= self.ticket.last_repeated;
+        let attempt = Arc::new(Attempt::of_gateway(Some(&key), is_repeat, Some(turn)));
         let caller = Caller {
             attempt: Some(Arc::clone(&attempt)),
             ..caller.clone()

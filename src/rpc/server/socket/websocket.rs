@@ -13,6 +13,7 @@ use crate::{
         response::Reply,
     },
     server::{
+        fence::{Fence, ticket_of},
         gateway::wire,
         http::{call::IDEMPOTENCY_KEY, parts::Parts},
         incoming::{self, Counted},
@@ -98,25 +99,32 @@ pub(crate) fn upgrade(
     };
 
     let mut movable = None;
+    let mut fence = None;
     if request.headers().contains_key(wire::CLUSTER)
         && endpoint.is_replicated()
         && let Some(key) = request.headers().get(IDEMPOTENCY_KEY)
         && let Some(chain) = endpoint.context().backend.cluster_id()
         && let Ok(chain) = chain.to_string().parse()
     {
-        movable = Some(Movable::new(key.as_bytes()));
+        // A gateway repeats no call of other sockets, so they need no fence.
+        fence = request.extensions().get::<Fence>().cloned();
+        movable = Some(Movable::new(key.as_bytes(), ticket_of(&request)));
         response.headers_mut().insert(wire::CHAIN, chain);
     }
 
     let upgraded = hyper::upgrade::on(&mut request);
-    tokio::spawn(serve(
+    let serving = serve(
         upgraded,
         endpoint,
         caller,
         movable,
         Arc::clone(shared),
         Arc::clone(link),
-    ));
+    );
+    match fence {
+        Some(fence) => drop(tokio::spawn(fence.guard(Box::pin(serving)))),
+        None => drop(tokio::spawn(serving)),
+    }
     *response.status_mut() = StatusCode::SWITCHING_PROTOCOLS;
     let headers = response.headers_mut();
     headers.insert(header::CONNECTION, HeaderValue::from_static("Upgrade"));
