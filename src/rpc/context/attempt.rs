@@ -3,7 +3,7 @@
 //! *Invariants.* Requests with the same `Idempotency-Key` and the same calls have one effect. A request gets the status that
 //! asks for a repetition only if that cannot double an effect.
 
-use super::peers::encode;
+use super::{peers::encode, turns::Turn};
 use alloy::primitives::{B256, Keccak256, map::B256Map};
 use parking_lot::Mutex;
 use praline_chain::{
@@ -13,7 +13,6 @@ use praline_chain::{
 };
 use praline_types::RequestId;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
-use tokio::sync::OwnedSemaphorePermit;
 
 /// One HTTP request, or one message of a gateway's socket, that may be repeated.
 #[derive(Debug, Default)]
@@ -27,8 +26,8 @@ pub(crate) struct Attempt {
     pub(crate) is_of_gateway: bool,
     /// Whether an earlier attempt may have passed a write on to the leader.
     pub(crate) is_repeat: bool,
-    /// The permit that holds back the later calls of its socket.
-    turn: Mutex<Option<OwnedSemaphorePermit>>,
+    /// Its place among the calls of its socket.
+    pub(crate) turn: Option<Turn>,
     subscriptions: Mutex<Vec<(String, Option<String>)>>,
 }
 
@@ -40,18 +39,20 @@ impl Attempt {
         }
     }
 
-    pub(crate) fn of_gateway(key: Option<&[u8]>, is_repeat: bool, turn: Option<OwnedSemaphorePermit>) -> Self {
+    pub(crate) fn of_gateway(key: Option<&[u8]>, is_repeat: bool, turn: Option<Turn>) -> Self {
         Self {
             is_of_gateway: true,
             is_repeat,
-            turn: Mutex::new(turn),
+            turn,
             ..Self::new(key)
         }
     }
 
     /// Lets the later calls of its socket begin.
     pub(crate) fn end_turn(&self) {
-        self.turn.lock().take();
+        if let Some(turn) = &self.turn {
+            turn.end();
+        }
     }
 
     /// Records a subscription that has ended, or has begun with these parameters.

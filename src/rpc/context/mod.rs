@@ -28,6 +28,7 @@ pub(crate) mod rules;
 pub(crate) mod session;
 pub(crate) mod steps;
 pub(crate) mod traces;
+pub(crate) mod turns;
 pub(crate) mod wallets;
 pub(crate) mod work;
 pub(crate) mod writers;

@@ -12,6 +12,7 @@ pub(crate) mod fees;
 pub(crate) mod filters;
 mod gas_key;
 mod net;
+mod pipelined;
 mod sign;
 mod simulate;
 mod state;

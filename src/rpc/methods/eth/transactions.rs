@@ -3,6 +3,7 @@
 use super::{
     deposits::{self, Sent},
     gas_key::{self, SentWithGasKey},
+    pipelined::Pipelined,
     txpool, waiting,
 };
 use crate::{
@@ -168,31 +169,39 @@ fn has_long_preparation(write: &Write, default_gas: Option<u64>) -> bool {
     }
 }
 
+/// Converts the proofs of a blob transaction, and gives a deposit the rule that it needs.
+async fn with_checks_of_its_type(
+    call: &Call,
+    write: Write,
+) -> Result<(Cow<'_, Call>, Write), RpcError> {
+    match write {
+        Write::Transaction(transaction) if transaction.is_blob() => {
+            let converted = with_cell_proofs(call, transaction).await?;
+            Ok((Cow::Borrowed(call), Write::Transaction(converted)))
+        }
+        Write::Transaction(transaction) if transaction.is_deposit() => {
+            deposits::check(call).await?;
+            // A deposit has no nonce to prevent a replay.
+            let ruled = call
+                .clone()
+                .with_rule(Rule::UnlessMined(*transaction.hash()));
+            Ok((Cow::Owned(ruled), Write::Transaction(transaction)))
+        }
+        write => Ok((Cow::Borrowed(call), write)),
+    }
+}
+
 /// Sends a transaction and returns its hash. Its permits are released after the write, which waits neither for other
 /// transactions nor for a later block.
-pub(crate) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> {
+pub(crate) async fn submit(call: &Call, mut write: Write) -> Result<B256, RpcError> {
     // The checks below would see the chain after the first attempt, and could refuse the transaction or change it.
     if let Some(key) = &call.key
         && let Some(hash) = key.earlier_transaction(call.chain().await?.sessions())
     {
         return Ok(hash);
     }
-    let mut call = Cow::Borrowed(call);
-    let write = match write {
-        Write::Transaction(transaction) if transaction.is_blob() => {
-            Write::Transaction(with_cell_proofs(&call, transaction).await?)
-        }
-        Write::Transaction(transaction) if transaction.is_deposit() => {
-            deposits::check(&call).await?;
-            // A deposit has no nonce to prevent a replay.
-            call = Cow::Owned(
-                call.into_owned()
-                    .with_rule(Rule::UnlessMined(*transaction.hash())),
-            );
-            Write::Transaction(transaction)
-        }
-        write => write,
-    };
+    let pipelined = Pipelined::prepare(call, &mut write).await;
+    let (call, write) = with_checks_of_its_type(call, write).await?;
     let call = &*call;
     waiting::until_nonce_is_next(call, &write).await?;
     if let Some(meter) = call.node.meter() {
@@ -216,7 +225,11 @@ pub(crate) async fn submit(call: &Call, write: Write) -> Result<B256, RpcError> 
         Write::Transaction(transaction) => Some(*transaction.hash()),
         _ => None,
     };
-    let outcome = match (call.send_or_refuse_for_good(write).await, estimated) {
+    let sent = match pipelined {
+        Some(pipelined) => Box::pin(pipelined.send(call, write)).await,
+        None => call.send_or_refuse_for_good(write).await,
+    };
+    let outcome = match (sent, estimated) {
         (Err(error), _)
             if let Some(hash) = signed
                 && error.may_happen().is_none()

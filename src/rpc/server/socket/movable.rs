@@ -1,24 +1,25 @@
 //! Serves a gateway's socket, which may have begun at another member and may move on.
 //!
-//! *Invariant.* A write begins only after the socket's earlier calls have been served, and later
-//! calls wait for it. The gateway can therefore repeat all unanswered calls without changing their
-//! order. Only a call that waits for a block lets others pass.
+//! *Invariant.* Calls take effect in their order ([`Turns`]), and none begins behind a call that
+//! this member could not serve. The gateway can therefore repeat all unanswered calls without
+//! changing their order. Only a call that waits for a block lets others pass.
 
 use super::connection::{End, Transport};
 use crate::{
-    context::{attempt::Attempt, caller::Caller, journal::Feed, session::Session},
+    context::{attempt::Attempt, caller::Caller, journal::Feed, session::Session, turns::{Stage, Turn, Turns}},
     endpoint::{Endpoint, calls_in},
     methods::table::Concurrency,
-    protocol::response::Reply,
+    protocol::{limits::Limits, response::Reply},
     server::gateway::wire::{self, Note, Position, Resumed, Ticket},
 };
 use hyper::body::Bytes;
 use praline_types::LogIndex;
 use std::sync::Arc;
-use tokio::{sync::Semaphore, task::coop::unconstrained, time::timeout};
+use tokio::{task::coop::unconstrained, time::timeout};
 
-/// A read takes one of these turns, and a write takes all of them.
-const TURNS: u32 = 1 << 16;
+/// The size of the largest send that runs beside others. A leader takes large messages of its peers
+/// on other threads, where small ones can overtake them.
+const SHARED_SEND_BYTES_MAX: usize = 8 << 10;
 
 /// The calls of a gateway's socket.
 #[derive(Debug)]
@@ -26,7 +27,7 @@ pub(super) struct Movable {
     /// The socket's `Idempotency-Key`, from which each call derives its own.
     key: Vec<u8>,
     ticket: Ticket,
-    turns: Arc<Semaphore>,
+    turns: Turns,
 }
 
 /// A finished call of such a socket.
@@ -41,11 +42,11 @@ impl Movable {
         Self {
             key: key.to_vec(),
             ticket,
-            turns: Arc::new(Semaphore::new(TURNS as usize)),
+            turns: Turns::default(),
         }
     }
 
-    /// Runs a message in its turn. Returns `None` if an earlier call has not been served.
+    /// Runs a message in its turn. Returns `None` if it lacks its number.
     pub(super) async fn respond(
         &self,
         endpoint: &Endpoint,
@@ -53,14 +54,8 @@ impl Movable {
         caller: &Caller,
     ) -> Option<(Reply, Served)> {
         let (text, call) = wire::split::<u64>(message)?;
-        let only_reads = calls_in(&text, &endpoint.node().limits)
-            .iter()
-            .filter_map(|(_, method)| *method)
-            .all(|method| method.concurrency == Concurrency::Reads);
-
-        // A yield before the call has joined the queue would let the next call overtake it.
-        let turn = Arc::clone(&self.turns).acquire_many_owned(if only_reads { 1 } else { TURNS });
-        let turn = unconstrained(turn).await.ok()?;
+        let stage = first_stage(&text, &endpoint.node().limits);
+        let turn = self.turns.take(call, stage).await;
 
         let key = [&self.key[..], &call.to_be_bytes()].concat();
         let is_repeat = Some(call) <= self.ticket.last_repeated;
@@ -69,12 +64,32 @@ impl Movable {
             attempt: Some(Arc::clone(&attempt)),
             ..caller.clone()
         };
-        let reply = endpoint.handle(&text, &caller).await.unwrap_or_default();
-        if attempt.asks_for_repetition() {
-            self.turns.close();
+        let handling = endpoint.handle(&text, &caller);
+        let reply = if stage == Stage::Preparing {
+            // A forced yield on the way to the leader would let the next send overtake this one.
+            unconstrained(handling).await
+        } else {
+            handling.await
+        };
+
+        if !attempt.asks_for_repetition() {
+            attempt.end_turn();
+        } else if attempt.turn.as_ref().is_some_and(Turn::block) {
+            attempt.note_effect();
         }
-        attempt.end_turn();
-        Some((reply, Served { call, attempt }))
+        Some((reply.unwrap_or_default(), Served { call, attempt }))
+    }
+}
+
+fn first_stage(message: &[u8], limits: &Limits) -> Stage {
+    let calls = calls_in(message, limits);
+    let mut kinds = calls.iter().filter_map(|(_, method)| Some((*method)?.concurrency));
+    match kinds.find(|kind| *kind != Concurrency::Reads) {
+        None => Stage::Reading,
+        Some(Concurrency::Sends) if calls.len() == 1 && message.len() <= SHARED_SEND_BYTES_MAX => {
+            Stage::Preparing
+        }
+        Some(_) => Stage::Alone,
     }
 }
 
