@@ -20,7 +20,7 @@ pub(crate) mod token;
 mod typos;
 
 use super::{
-    fence::Fence,
+    fence::{Fence, ticket_of},
     gateway::wire,
     shared::{Link, Shared},
     socket::websocket,
@@ -63,7 +63,8 @@ pub(super) async fn respond_fenced(
     }
 
     request.extensions_mut().insert(fence.clone());
-    if let Some(response) = fence.guard(respond(request, shared, link)).await {
+    let responding = Box::pin(respond(request, shared, link));
+    if let Some(response) = fence.guard(responding).await {
         return response;
     }
     link.slot.park();
@@ -304,7 +305,9 @@ fn open_websocket(
     link: &Arc<Link>,
 ) -> Response<Parts> {
     if let Err(rejected) = endpoint.admit_websocket() {
-        return rejected.into();
+        let mut response = rejected.into();
+        call::pass_on_if_faulty(&mut response, ticket_of(&request), &endpoint);
+        return response;
     }
     // A proxy then tries another member.
     let is_proxied =

@@ -5,11 +5,11 @@ use super::{
     response::{JSON, TEXT, plain, text},
 };
 use crate::{
-    context::report::metrics::Metrics,
+    context::{node::Node, report::metrics::Metrics},
     server::{gateway::wire, shared::Shared},
 };
 use hyper::{Response, StatusCode, header::HeaderValue};
-use praline_replica::api::ClusterStatus;
+use praline_replica::{api::ClusterStatus, faults::EdgeFault};
 
 /// The path for load balancers.
 pub(super) const HEALTH: &str = "/healthz";
@@ -31,7 +31,7 @@ const OPENMETRICS: HeaderValue =
 const READY_LAG_MAX: u64 = 100;
 
 /// Reports whether the node can serve reads and writes: it must have a majority, a leader, few
-/// entries left to apply, and memory.
+/// entries left to apply, memory, and no injected fault.
 pub(super) fn ready(shared: &Shared, query: Option<&str>) -> Response<Parts> {
     let context = shared.main();
     let status = context.backend.status();
@@ -79,13 +79,27 @@ pub(super) fn ready(shared: &Shared, query: Option<&str>) -> Response<Parts> {
 fn problem_with_cluster(shared: &Shared, status: &ClusterStatus) -> Option<String> {
     let lag = status.commit_index.saturating_sub(status.applied_index);
     let node = &shared.main().node;
-    if let Some(isolation) = node.isolation() {
+    if let Some(fault) = injected_fault(node) {
+        Some(fault)
+    } else if let Some(isolation) = node.isolation() {
         Some(isolation.reason)
     } else if status.leader.is_none() || node.peers().is_some_and(|peers| !peers.has_contact()) {
         Some("no leader is known".to_owned())
     } else {
         (lag > READY_LAG_MAX || lacks_filters(shared)).then(|| "catching up".to_owned())
     }
+}
+
+/// Describes the injected fault that a client's request would meet.
+fn injected_fault(node: &Node) -> Option<String> {
+    let faults = node.faults.as_ref()?.faults();
+    let effect = match faults.edge() {
+        Some(EdgeFault::Status(status)) => format!("answers with status {status}"),
+        Some(EdgeFault::CloseWebSockets) => "closes WebSockets".to_owned(),
+        _ if faults.hold_clients() => "holds requests back".to_owned(),
+        _ => return None,
+    };
+    Some(format!("an injected fault {effect}"))
 }
 
 /// Returns whether a restart of the other members could still end the filters of a named chain.

@@ -113,16 +113,8 @@ pub(super) async fn serve(
     else {
         return;
     };
-    let is_of_member = matches!(end, End::Stopping | End::Closed(Closed::ChainEnded));
-    close(
-        transport,
-        if is_of_member && movable.is_some() {
-            &End::Move
-        } else {
-            &end
-        },
-    )
-    .await;
+    let moves = movable.is_some_and(|movable| movable.moves_after(&end));
+    close(transport, if moves { &End::Move } else { &end }).await;
 }
 
 /// Closes a connection, and sends its client the reason.

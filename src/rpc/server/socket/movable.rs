@@ -6,8 +6,14 @@
 
 use super::connection::{End, Transport};
 use crate::{
-    context::{attempt::Attempt, caller::Caller, journal::Feed, session::Session, turns::{Stage, Turn, Turns}},
-    endpoint::{Endpoint, calls_in},
+    context::{
+        attempt::Attempt,
+        caller::Caller,
+        journal::Feed,
+        session::Session,
+        turns::{Stage, Turn, Turns},
+    },
+    endpoint::{Endpoint, calls_in, layer::Closed},
     methods::table::Concurrency,
     protocol::{limits::Limits, response::Reply},
     server::gateway::wire::{self, Note, Position, Resumed, Ticket},
@@ -46,6 +52,15 @@ impl Movable {
         }
     }
 
+    /// Returns whether the socket should continue at another member after this end.
+    pub(super) fn moves_after(&self, end: &End) -> bool {
+        match end {
+            End::Stopping | End::Closed(Closed::ChainEnded) => true,
+            End::Closed(Closed::Injected) => self.ticket.can_move,
+            _ => false,
+        }
+    }
+
     /// Runs a message in its turn. Returns `None` if it lacks its number.
     pub(super) async fn respond(
         &self,
@@ -64,7 +79,16 @@ impl Movable {
             attempt: Some(Arc::clone(&attempt)),
             ..caller.clone()
         };
-        let handling = endpoint.handle(&text, &caller);
+        let handling = async {
+            if !self.ticket.can_move {
+                return endpoint.handle(&text, &caller).await;
+            }
+            if endpoint.admit(&text).await.is_err() {
+                attempt.turn_away();
+                return None;
+            }
+            endpoint.dispatch(&text, &caller).await
+        };
         let reply = if stage == Stage::Preparing {
             // A forced yield on the way to the leader would let the next send overtake this one.
             unconstrained(handling).await
@@ -83,7 +107,9 @@ impl Movable {
 
 fn first_stage(message: &[u8], limits: &Limits) -> Stage {
     let calls = calls_in(message, limits);
-    let mut kinds = calls.iter().filter_map(|(_, method)| Some((*method)?.concurrency));
+    let mut kinds = calls
+        .iter()
+        .filter_map(|(_, method)| Some((*method)?.concurrency));
     match kinds.find(|kind| *kind != Concurrency::Reads) {
         None => Stage::Reading,
         Some(Concurrency::Sends) if calls.len() == 1 && message.len() <= SHARED_SEND_BYTES_MAX => {
