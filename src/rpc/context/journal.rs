@@ -4,12 +4,15 @@
 //! *Invariant.* All members record the same events for a log entry, in the same order, and the
 //! last of them is [`ChainEvent::Entry`].
 
-use crate::protocol::block_size::event_bytes;
+use crate::protocol::block_size::{event_bytes, transaction_bytes};
+use alloy::primitives::{B256, map::B256Map};
 use parking_lot::Mutex;
+use praline_chain::transaction::SignedTransaction;
 use praline_replica::api::ChainEvent;
 use praline_types::LogIndex;
 use std::{
     collections::{HashMap, VecDeque},
+    sync::Arc,
     time::Duration,
 };
 use tokio::sync::broadcast::{Receiver, Sender};
@@ -33,6 +36,9 @@ pub(crate) struct Journal {
 struct State {
     chains: HashMap<ChainKey, Span>,
     records: VecDeque<Record>,
+    /// The transactions whose hashes the records announce. A revert or pruning may remove one from
+    /// its chain before the event is delivered.
+    transactions: B256Map<Announced>,
     bytes: usize,
     wanted_until: Duration,
 }
@@ -52,6 +58,13 @@ struct Record {
     events: Vec<ChainEvent>,
     bytes: usize,
     expires: Duration,
+}
+
+#[derive(Debug)]
+struct Announced {
+    transaction: Arc<SignedTransaction>,
+    /// The number of events that have its hash.
+    events: usize,
 }
 
 /// All events of a chain after an entry.
@@ -93,12 +106,13 @@ impl Journal {
         self.state.lock().chains.remove(&chain);
     }
 
-    /// Takes the events of an entry. Without a gateway, this does not read the clock.
+    /// Takes the events of an entry. Without a gateway, this reads neither the clock nor the pool.
     pub(crate) fn record(
         &self,
         chain: ChainKey,
         events: &[ChainEvent],
         now: impl Fn() -> Duration,
+        pooled: impl Fn(&B256) -> Option<Arc<SignedTransaction>>,
     ) {
         let Some(ChainEvent::Entry(entry)) = events.last() else {
             return;
@@ -129,10 +143,24 @@ impl Journal {
             return;
         }
 
+        let transactions = announced_in(events, pooled);
         let now = now();
         let bytes = size_of::<Record>()
             + size_of_val(events)
-            + events.iter().map(event_bytes).sum::<usize>();
+            + events.iter().map(event_bytes).sum::<usize>()
+            + transactions
+                .iter()
+                .map(|tx| bytes_with_blobs(tx))
+                .sum::<usize>();
+        for transaction in transactions {
+            let known = state.transactions.entry(*transaction.hash());
+            let new = Announced {
+                transaction,
+                events: 0,
+            };
+            known.or_insert(new).events += 1;
+        }
+
         state.bytes += bytes;
         state.records.push_back(Record {
             chain,
@@ -148,10 +176,18 @@ impl Journal {
             state.bytes > self.bytes_max || oldest.expires < now || state.wanted_until.is_zero()
         }) {
             state.bytes -= oldest.bytes;
+            state.forget_transactions(&oldest.events);
             if let Some(span) = state.chains.get_mut(&oldest.chain) {
                 span.base = span.base.max(oldest.index);
             }
         }
+    }
+
+    /// Returns the transaction of a kept event.
+    pub(crate) fn transaction(&self, hash: &B256) -> Option<Arc<SignedTransaction>> {
+        Some(Arc::clone(
+            &self.state.lock().transactions.get(hash)?.transaction,
+        ))
     }
 
     /// Returns the events after an entry, or `None` if some of them are not kept. The feed begins
@@ -175,6 +211,46 @@ impl Journal {
             coming: channel.subscribe(),
         })
     }
+}
+
+impl State {
+    fn forget_transactions(&mut self, events: &[ChainEvent]) {
+        for event in events {
+            if let ChainEvent::Transaction(hash) = event
+                && let Some(announced) = self.transactions.get_mut(hash)
+            {
+                announced.events -= 1;
+                if announced.events == 0 {
+                    self.transactions.remove(hash);
+                }
+            }
+        }
+    }
+}
+
+/// A transaction of the pool still has its blobs.
+fn bytes_with_blobs(transaction: &SignedTransaction) -> usize {
+    let blobs = transaction.sidecar.as_ref();
+    transaction_bytes(transaction) + blobs.map_or(0, |sidecar| sidecar.size())
+}
+
+/// Finds the new transactions of an entry in its blocks, or in the pool that it has left.
+fn announced_in(
+    events: &[ChainEvent],
+    pooled: impl Fn(&B256) -> Option<Arc<SignedTransaction>>,
+) -> Vec<Arc<SignedTransaction>> {
+    let mut mined = B256Map::default();
+    for event in events {
+        if let ChainEvent::Block(block) = event {
+            mined.extend(block.transactions.iter().map(|tx| (*tx.hash(), tx)));
+        }
+    }
+
+    let transactions = events.iter().filter_map(|event| match event {
+        ChainEvent::Transaction(hash) => mined.get(hash).copied().cloned().or_else(|| pooled(hash)),
+        _ => None,
+    });
+    transactions.collect()
 }
 
 #[cfg(test)]

@@ -279,6 +279,9 @@ fn receipts(context: &Context, block: &BlockRecord, hashes: &BTreeSet<B256>) -> 
 fn full_transaction(context: &Context, hash: B256) -> Option<Json> {
     let pending =
         |tx: &SignedTransaction| Json::build(|out| format::transaction(out, tx, None, None));
+    if let Some(tx) = context.node.journal.transaction(&hash) {
+        return Some(pending(&tx));
+    }
     if let Some(tx) = context.backend.local().pool().get(&hash) {
         return Some(pending(tx.as_ref()));
     }

@@ -1,6 +1,6 @@
 //! Estimates the memory size of blocks, to enforce limits and to decide when to use a blocking thread.
 
-use praline_chain::block::BlockRecord;
+use praline_chain::{block::BlockRecord, transaction::SignedTransaction};
 use praline_replica::api::ChainEvent;
 
 /// The total size of blocks that may be searched or formatted without a blocking thread, in bytes.
@@ -21,13 +21,16 @@ pub(crate) fn left_after(block: &BlockRecord, bytes: usize) -> Option<usize> {
     sizes(block).try_fold(bytes, usize::checked_sub)
 }
 
+/// Returns the approximate size of a transaction in memory.
+pub(crate) fn transaction_bytes(transaction: &SignedTransaction) -> usize {
+    const FIELD_BYTES: usize = 1024;
+    FIELD_BYTES + alloy::consensus::Transaction::input(&transaction.envelope).len()
+}
+
 /// Returns the approximate sizes of a block's transactions and logs.
 fn sizes(block: &BlockRecord) -> impl Iterator<Item = usize> {
-    const TRANSACTION_BYTES: usize = 1024;
     const LOG_BYTES: usize = 256;
-    let inputs = block.transactions.iter();
-    let inputs = inputs
-        .map(|tx| TRANSACTION_BYTES + alloy::consensus::Transaction::input(&tx.envelope).len());
+    let inputs = block.transactions.iter().map(|tx| transaction_bytes(tx));
     let logs = block
         .receipts
         .iter()

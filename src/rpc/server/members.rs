@@ -194,10 +194,12 @@ impl Listener for ForMembers {
     fn applied(&self, index: LogIndex, events: &[ChainEvent], notice: Option<&[u8]>) {
         let context = self.shared.main();
         context.filters.applied(index, events, notice);
-        context
-            .node
-            .journal
-            .record(context.chain_key(), events, || context.node.host.uptime());
+        context.node.journal.record(
+            context.chain_key(),
+            events,
+            || context.node.host.uptime(),
+            |hash| context.backend.local().pool().get(hash).cloned(),
+        );
     }
 
     fn replaced(&self, index: LogIndex) {

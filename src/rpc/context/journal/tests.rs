@@ -1,7 +1,6 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
-use alloy::primitives::B256;
 use praline_chain::command::EntryInfo;
 use tokio::sync::broadcast::error::TryRecvError;
 
@@ -13,7 +12,7 @@ fn record(journal: &Journal, chain: ChainKey, index: LogIndex, seconds: u64) {
         created_at_ms: 0,
     };
     let events = [ChainEvent::Console(B256::ZERO), ChainEvent::Entry(entry)];
-    journal.record(chain, &events, || Duration::from_secs(seconds));
+    journal.record(chain, &events, || Duration::from_secs(seconds), |_| None);
 }
 
 fn kept_after(journal: &Journal, chain: ChainKey, index: LogIndex) -> Option<usize> {
