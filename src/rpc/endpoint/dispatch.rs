@@ -171,7 +171,10 @@ impl Endpoint {
             let took = context.node.host.uptime().saturating_sub(begun);
             metrics.called(name, result.is_ok(), took);
         }
-        if caller.is_quiet {
+        // A gateway repeats such a call, and reports its failure if that is final.
+        let is_repeated = (caller.attempt.as_ref())
+            .is_some_and(|attempt| attempt.is_of_gateway && attempt.asks_for_repetition());
+        if caller.is_quiet || is_repeated {
             return ResponsePayload::from(result);
         }
         let failure = result

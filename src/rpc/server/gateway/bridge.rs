@@ -290,6 +290,9 @@ impl Bridge {
             if has_calls {
                 request.gateway.members.revoke(left, true).await;
             }
+            if !left.ticket.can_move {
+                request.gateway.members.until_ready_or_outage().await;
+            }
             Uplink::resume(request, left.cluster, chain, subscriptions, last_repeated).await
         };
         Ok(Link::Moving(moving.boxed()))
@@ -309,7 +312,7 @@ impl Bridge {
             is_chosen(*number) && call.retry.is_over(&gateway.members)
         });
         for (_, call) in expired {
-            let errors = call.retry.errors(&call.text, &gateway.limits);
+            let errors = call.retry.errors(&call.text, gateway);
             self.outbox.push((errors.into_text().into(), None));
         }
     }

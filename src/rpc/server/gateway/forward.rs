@@ -29,11 +29,13 @@ use hyper::{
     header::{self, HeaderName, HeaderValue},
 };
 use praline_types::Reservation;
-use std::{io, sync::Arc};
+use std::{io, sync::Arc, time::Duration};
 use tokio::time::sleep;
 
 /// A response of up to this size is read before it is passed on, so that it can be asked for again.
 const BUFFERED_BYTES_MAX: usize = 32 << 20;
+/// The pause between two searches for a branch whose member may be frozen.
+const OWNER_PAUSE: Duration = Duration::from_millis(200);
 
 /// The headers that describe one connection, and are therefore not passed on.
 static OF_CONNECTION: [HeaderName; 6] = [
@@ -203,6 +205,8 @@ impl Forwarded {
         let mut cluster = None;
         let mut finds_owner = true;
         loop {
+            let had_ready = members.has_ready();
+            let had_stalled = members.has_stalled();
             let mut is_owned = false;
             for member in members.candidates() {
                 let earlier = std::mem::replace(&mut cluster, members.cluster());
@@ -239,11 +243,18 @@ impl Forwarded {
                 }
             }
 
+            if is_owned && (had_stalled || members.has_stalled()) {
+                sleep(OWNER_PAUSE).await;
+                continue;
+            }
             // If the gateway does not reach the owner, a member relays the request or explains.
             if is_owned && std::mem::take(&mut finds_owner) {
                 continue;
             }
             retry.note_failure(false);
+            if !had_ready {
+                members.until_ready_or_outage().await;
+            }
             if retry.is_over(members) {
                 return Err(retry);
             }
@@ -355,9 +366,9 @@ impl Forwarded {
         .boxed()
     }
 
-    /// Returns the gateway's own response. It reveals nothing, so every page may read it.
+    /// Returns the gateway's own response. It has no secret, so every page may read it.
     fn outage(&self, retry: &Retry) -> Response<Parts> {
-        let errors = retry.errors(&self.body, &self.gateway.limits);
+        let errors = retry.errors(&self.body, &self.gateway);
         let mut response = if self.method == Method::POST && !errors.is_empty() {
             plain(StatusCode::OK, errors.into_text().into(), Some(JSON))
         } else {

@@ -24,6 +24,8 @@ const PROBE_LIMIT: Duration = Duration::from_millis(1500);
 const REPORT_BYTES_MAX: usize = 16 << 10;
 /// The time without a ready member after which requests stop waiting for one.
 const OUTAGE_AFTER: Duration = Duration::from_secs(5);
+/// The time for which the branches and chaos URLs of a frozen member wait for it.
+const STALL_LIMIT: Duration = Duration::from_secs(30);
 
 /// The way to a member.
 #[derive(Debug)]
@@ -50,6 +52,7 @@ struct ProbeFailure {
     reason: String,
     /// Whether nothing listens at the member's port.
     is_refused: bool,
+    is_timeout: bool,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -66,7 +69,15 @@ struct Observed {
     health: Health,
     name: Option<String>,
     cluster: Option<B256>,
-    had_problem: bool,
+    /// Whether its port is closed.
+    is_stopped: bool,
+    /// Since when its probes have timed out.
+    silent_since: Option<Instant>,
+    /// Whether it is silent, but not yet for [`STALL_LIMIT`].
+    is_stalled: bool,
+    /// Why it could not serve the chain at the last probe.
+    problem: Option<String>,
+    problem_since: Option<Instant>,
     is_reported_missing: bool,
 }
 
@@ -117,7 +128,12 @@ impl Members {
             last_ready: Instant::now(),
             is_outage: false,
         });
-        let members = Arc::new(Self { all, attempts, view, print });
+        let members = Arc::new(Self {
+            all,
+            attempts,
+            view,
+            print,
+        });
         for (index, report) in reports.into_iter().enumerate() {
             members.observe(index, report);
             let members = Arc::clone(&members);
@@ -133,13 +149,23 @@ impl Members {
     }
 
     fn observe(&self, index: usize, report: Result<Report, ProbeFailure>) {
-        let report = report.map_err(|failure| failure.reason);
+        let summary = |view: &View| {
+            let member = &view.members[index];
+            (
+                member.health,
+                member.is_stalled,
+                view.cluster,
+                view.is_outage,
+            )
+        };
         self.view.send_if_modified(|view| {
-            let before = (view.members[index].health, view.cluster, view.is_outage);
+            let before = summary(view);
+            view.members[index].note_silence(report.as_ref().err());
             view.identify(index, report.as_ref().ok(), &self.print);
+            let report = report.map_err(|failure| failure.reason);
             view.judge(index, &self.all[index].origin, report, &self.print);
             view.choose(&self.print);
-            before != (view.members[index].health, view.cluster, view.is_outage)
+            before != summary(view)
         });
     }
 
@@ -151,6 +177,48 @@ impl Members {
     /// Returns whether no member has been ready for longer than an election takes.
     pub(super) fn is_outage(&self) -> bool {
         self.view.borrow().is_outage
+    }
+
+    /// Returns what a running member says about an outage, for the clients' errors.
+    pub(super) fn explanation(&self) -> Option<String> {
+        let view = self.view.borrow();
+        let running = view
+            .members
+            .iter()
+            .filter(|member| member.cluster.is_some());
+        let member = running.min_by_key(|member| member.health)?;
+        let name = member.name.as_deref()?;
+        if member.cluster != view.cluster {
+            return Some(other_cluster(name));
+        }
+        Some(format!("{name} says: {}", member.problem.as_deref()?))
+    }
+
+    /// Waits until a member is ready, or the outage is certain.
+    pub(super) async fn until_ready_or_outage(&self) {
+        let mut views = self.view.subscribe();
+        drop(
+            views
+                .wait_for(|view| view.is_outage || view.first_ready().is_some())
+                .await,
+        );
+    }
+
+    /// Returns whether a member is frozen, and may soon be back with its branches.
+    pub(super) fn has_stalled(&self) -> bool {
+        self.view
+            .borrow()
+            .members
+            .iter()
+            .any(|member| member.is_stalled)
+    }
+
+    /// Resolves when it no longer makes sense to wait for a member's branches.
+    pub(super) fn gone(&self, index: usize) -> impl Future<Output = ()> + use<> {
+        let mut views = self.view.subscribe();
+        let is_gone =
+            move |view: &View| view.is_lost(index, false) && !view.members[index].is_stalled;
+        async move { drop(views.wait_for(is_gone).await) }
     }
 
     /// Returns the members that are worth a try, the best one first.
@@ -204,6 +272,25 @@ impl Members {
     }
 }
 
+impl Observed {
+    fn note_silence(&mut self, failure: Option<&ProbeFailure>) {
+        self.is_stopped = failure.is_some_and(|failure| failure.is_refused);
+        if failure.is_some_and(|failure| failure.is_timeout) {
+            let since = self.silent_since.get_or_insert_with(Instant::now);
+            self.is_stalled = since.elapsed() < STALL_LIMIT;
+        } else {
+            self.silent_since = None;
+            self.is_stalled = false;
+        }
+    }
+}
+
+fn other_cluster(name: &str) -> String {
+    format!(
+        "{name} belongs to another cluster; to use that one, restart the gateway with its members"
+    )
+}
+
 impl View {
     fn is_lost(&self, index: usize, needs_majority: bool) -> bool {
         match self.members[index].health {
@@ -219,22 +306,28 @@ impl View {
             .position(|member| member.health == Health::Ready)
     }
 
-    /// Follows a majority of the members to a new cluster, as after a restart without any data.
+    /// Follows the members to a new cluster, as after a restart without any data. That takes a
+    /// majority of them, or a smaller working cluster while all the others are stopped.
     fn identify(&mut self, index: usize, report: Option<&Report>, print: &impl Fn(&str)) {
         let cluster = report.and_then(|report| report.cluster);
-        self.members[index].cluster = cluster;
+        let earlier = std::mem::replace(&mut self.members[index].cluster, cluster);
         self.cluster = self.cluster.or(cluster);
+        let Some(report) = report else { return };
+        self.members[index].name = Some(report.name.clone());
+        if cluster.is_none() || cluster == self.cluster {
+            return;
+        }
 
-        let agreeing = self
+        let (agreeing, others): (Vec<_>, Vec<_>) = self
             .members
             .iter()
-            .filter(|member| member.cluster == cluster);
-        if cluster.is_some()
-            && cluster != self.cluster
-            && agreeing.count() >= majority(self.members.len())
-        {
+            .partition(|member| member.cluster == cluster);
+        let is_only_one = report.problem.is_none() && others.iter().all(|other| other.is_stopped);
+        if is_only_one || agreeing.len() >= majority(self.members.len()) {
             self.cluster = cluster;
             print("The members have started a new cluster, which the gateway now serves");
+        } else if earlier != cluster {
+            print(&other_cluster(&report.name));
         }
     }
 
@@ -254,7 +347,6 @@ impl View {
         let (health, problem, leader) = match report {
             Err(problem) => (Health::Unusable, Some(problem), None),
             Ok(report) => {
-                member.name = Some(report.name);
                 let health = report
                     .problem
                     .as_ref()
@@ -264,8 +356,13 @@ impl View {
         };
 
         // Every member lacks a leader for a moment during an election, which is no reason to move.
-        let had_problem = std::mem::replace(&mut member.had_problem, problem.is_some());
-        if health == Health::Responding && member.health == Health::Ready && !had_problem {
+        member.problem.clone_from(&problem);
+        let since = member.problem_since.take().unwrap_or_else(Instant::now);
+        if problem.is_some() {
+            member.problem_since = Some(since);
+        }
+        let is_brief = since.elapsed() < PROBE_PERIOD;
+        if health == Health::Responding && member.health == Health::Ready && is_brief {
             return;
         }
         member.health = health;
@@ -330,10 +427,15 @@ impl GatewayMember {
         let body = body.map_err(|error| ProbeFailure::of(&*error))?.to_bytes();
         serde_json::from_slice(&body).map_err(|_| ProbeFailure {
             reason: match status.as_u16() {
-                403 => "it refuses this host name; add the name to its `--allowed-hosts`".to_owned(),
-                _ => format!("it answers with status {status}, but not as Praline 0.9 or later does"),
+                403 => {
+                    "it refuses this host name; add the name to its `--allowed-hosts`".to_owned()
+                }
+                _ => {
+                    format!("it answers with status {status}, but not as Praline 0.9 or later does")
+                }
             },
             is_refused: false,
+            is_timeout: false,
         })
     }
 }
@@ -346,6 +448,7 @@ impl ProbeFailure {
         Self {
             reason: root_cause.to_string(),
             is_refused: kind == Some(io::ErrorKind::ConnectionRefused),
+            is_timeout: error.downcast_ref().is_some_and(reqwest::Error::is_timeout),
         }
     }
 }

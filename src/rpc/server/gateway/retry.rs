@@ -1,6 +1,6 @@
 //! Decides how long a message is repeated, and writes its errors when the gateway gives up.
 
-use super::members::Members;
+use super::{Gateway, members::Members};
 use crate::{
     endpoint::calls_in,
     methods::table::Method,
@@ -56,16 +56,19 @@ impl Retry {
 
     /// Returns an error for each call of the message. Their code is that of an outage, because
     /// libraries repeat a request after other codes, and it would then get a new key.
-    pub(super) fn errors(&self, message: &[u8], limits: &Limits) -> Reply {
+    pub(super) fn errors(&self, message: &[u8], gateway: &Gateway) -> Reply {
         let is_batch = message.trim_ascii_start().starts_with(b"[");
-        let problem = if self.has_lost_cluster {
-            "the members have started a new cluster during this request"
-        } else {
-            "the gateway reaches no working majority of the cluster (see `praline status`)"
+        let no_majority = "the gateway reaches no working majority of the cluster";
+        let problem = match gateway.members.explanation() {
+            _ if self.has_lost_cluster => {
+                "the members have started a new cluster during this request".to_owned()
+            }
+            Some(explanation) => format!("{no_majority}; {explanation}"),
+            None => format!("{no_majority} (see `praline status`)"),
         };
 
         let mut reply = Reply::default();
-        for (id, method) in calls_in(message, limits) {
+        for (id, method) in calls_in(message, &gateway.limits) {
             let Some(id) = id else { continue };
             let writes = method.is_some_and(Method::writes);
             let outcome = match (writes, self.may_happen) {

@@ -49,15 +49,17 @@ impl Uplink {
         let upgraded = accepted.upgrade().await.or(Err(End::MemberLost))?;
         let counted = Counted::new(upgraded, &request.memory().socket_responses);
         let config = websocket::config(request.gateway.limits.answer_bytes);
+        let members = &request.gateway.members;
+        let lost = if is_movable {
+            members.lost(route.member, true).boxed()
+        } else {
+            members.gone(route.member).boxed()
+        };
         Ok(Self {
             route,
             stream: WebSocketStream::from_raw_socket(counted, Role::Client, Some(config)).await,
             unsent: VecDeque::new(),
-            lost: request
-                .gateway
-                .members
-                .lost(route.member, is_movable)
-                .boxed(),
+            lost,
         })
     }
 
