@@ -10,7 +10,7 @@ export const NAMES = ['a', 'b', 'c'];
 /** The time of a message between two members. */
 const DELAY_MS = 40;
 
-const manual = readFileSync(join(root, 'docs/operating.md'), 'utf8');
+const manual = ['operating', 'failover'].map((page) => readFileSync(join(root, `docs/${page}.md`), 'utf8')).join('\n');
 export const block = (language) => manual.match(new RegExp(`\`\`\`${language}\\n([^]*?)\`\`\``))[1];
 
 const run = (command, args, options) => execFileSync(command, args, { encoding: 'utf8', stdio: 'pipe', ...options });
