@@ -258,7 +258,7 @@ test_stand_ins() { scripts/npm_install.sh tests/npm/ganache && test_files ../npm
 test_gateway() {
     local -x PRALINE_GO_APP="$target/go-app"
     scripts/npm_install.sh tests/npm/ganache && CGO_ENABLED=0 go build -C tests/go -o "$PRALINE_GO_APP" ./cmd/app &&
-        test_files ../clients/gateway/{apps,sockets,requests,recipes}.test.mjs
+        test_files ../clients/gateway/{apps,cuts,sockets,requests,recipes}.test.mjs
 }
 
 test_gateway_for_long() { PRALINE_FAULTS=60 test_gateway; }

@@ -1,8 +1,10 @@
 // Apps that increment one Counter and listen to its events, each with an unchanged library.
 // An app has `sent()`, the number of its sends so far, `heard()`, `finish()` and `close()`.
+// One whose sends are all refused also has `isRefused`.
 
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -14,7 +16,7 @@ import { Web3 } from 'web3';
 import { Counter } from '../lib/contracts.mjs';
 import { accounts, rpc } from '../lib/nodes.mjs';
 import { foundry, root, start } from '../lib/serve.mjs';
-import { until } from './cluster.mjs';
+import { REVERTS, until } from './cluster.mjs';
 
 const { abi } = Counter;
 const INCREMENT = '0xd09de08a';
@@ -89,6 +91,28 @@ export const web3App =
         .send({ from: sender.address })
         .then(() => 1);
     return looping(send, heard, () => web3.provider.disconnect());
+  };
+
+/** Sends to contracts that revert, and then removes their code, so that a late copy would pass. */
+export const refusedApp =
+  (transport) =>
+  async ({ sender }) => {
+    const client = createWalletClient({ chain, transport });
+    const call = (method, ...params) => client.request({ method, params });
+    const refuse = async () => {
+      const to = `0x${randomBytes(20).toString('hex')}`;
+      await call('anvil_setCode', to, REVERTS);
+      // Most of the time is spent in these sends, so that a fault is likely to meet one.
+      const sends = Array.from({ length: 4 }, async (_, index) => {
+        await sleep(25 * index);
+        await assert.rejects(call('eth_sendTransaction', { from: sender.address, to }), /reverted/);
+      });
+      await Promise.all(sends);
+      await call('anvil_setCode', to, '0x');
+      return sends.length;
+    };
+    const close = async () => (await client.transport.getRpcClient?.())?.close();
+    return { ...looping(refuse, undefined, close), isRefused: true };
   };
 
 export const forgeApp =
@@ -184,10 +208,10 @@ export async function survive(t, cluster, makers, faults) {
     const last = await count();
     await untilAll((app) => app.heard?.().includes(last) ?? true);
     const events = Array.from({ length: last - first + 1 }, (_, index) => first + index);
-    for (const { name, sender, sent, heard } of apps) {
+    for (const { name, sender, sent, heard, isRefused } of apps) {
       assert.equal(
         Number(await rpc(url, 'eth_getTransactionCount', [sender.address])),
-        sent(),
+        isRefused ? 0 : sent(),
         name,
       );
       if (heard)

@@ -6,9 +6,11 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { Agent, request } from 'node:http';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
+import { createWalletClient, webSocket } from 'viem';
+import { foundry } from 'viem/chains';
 import { accounts, rpc } from '../lib/nodes.mjs';
 import { freePorts, root, start } from '../lib/serve.mjs';
-import { Cluster, FAULTS, openSocket, until } from './cluster.mjs';
+import { Cluster, FAULTS, openSocket, socketUrl, until } from './cluster.mjs';
 
 const cluster = await Cluster.start();
 const direct = cluster.members[await cluster.memberInUse()];
@@ -30,7 +32,7 @@ async function timed(url, method, params) {
 async function startHaproxy() {
   const address = `127.0.0.1:${await freePorts(1)}`;
   const config = /```haproxy\n(.*?)```/s
-    .exec(readFileSync(`${root}docs/operating.md`, 'utf8'))[1]
+    .exec(readFileSync(`${root}docs/failover.md`, 'utf8'))[1]
     .replace(/bind .*/, `bind ${address}`)
     .replace(/ server a .*/s, ` server a ${new URL(direct).host}\n`);
   writeFileSync(join(cluster.folder, 'haproxy.cfg'), config);
@@ -64,6 +66,23 @@ await compare('transfer with 200 subscribers', urls, 5, async (url) => {
   for (const { socket } of sockets) socket.close();
   return mean;
 });
+
+for (const role of ['leader', 'follower']) {
+  const leader = ((await cluster.memberInUse()) + (role === 'leader' ? 0 : 1)) % 3;
+  await rpc(direct, 'cluster_transferLeader', [`node${leader + 1}`]);
+  await rpc(direct, 'cluster_delay', [40]);
+  const what = `200 concurrent sends of viem to a ${role}, with 40 ms between members`;
+  await compare(what, { direct, gateway: cluster.url }, 5, async (url) => {
+    const transport = webSocket(socketUrl(url));
+    const client = createWalletClient({ chain: foundry, transport, account: accounts[0].address });
+    await client.getChainId();
+    const begun = performance.now();
+    const send = () => client.sendTransaction({ to: accounts[1].address, value: 1n });
+    await Promise.all(Array.from({ length: 200 }, send));
+    return performance.now() - begun;
+  });
+  await rpc(direct, 'cluster_heal');
+}
 
 for (const fault of FAULTS) {
   const pauses = [];

@@ -2,12 +2,18 @@
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import WebSocket from 'ws';
 import { rpc } from '../lib/nodes.mjs';
-import { serve } from '../lib/serve.mjs';
+import { praline, serve, start, startGateway } from '../lib/serve.mjs';
+import { Link } from './link.mjs';
 
 export const FAULTS = ['kill', 'stop', 'freeze', 'partition'];
+
+/** The code of a contract that reverts every call. */
+export const REVERTS = '0x5f5ffd';
 
 export const socketUrl = (url) => url.replace(/^http/, 'ws');
 
@@ -24,6 +30,39 @@ export class Cluster {
     const served = await serve('gateway', { nodeFlags: ['--allow-faults', ...flags] });
     const cluster = Object.assign(new Cluster(), served, { url: served.urls[0] });
     t?.after(cluster.stop);
+    await cluster.untilReady();
+    return cluster;
+  }
+
+  /** Does the same with a link that can be cut in each connection of the gateway and the members. */
+  static async startWithLinks(t, flags = []) {
+    const { urls: members, programs, folder, stop } = await serve('three');
+    await Promise.all(programs.map((program) => program.stop()));
+    const config = readFileSync(join(folder, 'cluster.toml'), 'utf8');
+    const peerPorts = config.match(/(?<=^peer = "127.0.0.1:)\d+/gm);
+    const linksTo = (ports) => Promise.all(ports.map((port) => Link.to(Number(port))));
+    const gatewayLinks = await linksTo(members.map((url) => new URL(url).port));
+    const peerLinks = await Promise.all(members.map(() => linksTo(peerPorts)));
+
+    const restart = (index) => {
+      const name = `node${index + 1}`;
+      const linked = config.replace(/(?<=^peer = "127.0.0.1:)\d+/gm, (port) =>
+        port === peerPorts[index] ? port : peerLinks[index][peerPorts.indexOf(port)].port,
+      );
+      writeFileSync(join(folder, `${name}.toml`), linked);
+      const args = ['node', '--config', `${name}.toml`, '--node', name, '--allow-faults', ...flags];
+      programs[index] = start(praline, args, { cwd: folder });
+    };
+    members.forEach((_, index) => restart(index));
+    await Promise.all(programs.map((program) => program.until(/Listening on/g)));
+    const front = await startGateway(gatewayLinks.map(({ port }) => `http://127.0.0.1:${port}`));
+
+    const parts = { members, programs, folder, restart, gatewayLinks, peerLinks, ...front };
+    const cluster = Object.assign(new Cluster(), parts);
+    t.after(async () => {
+      await Promise.all([front.gateway.stop(), stop()]);
+      for (const link of [gatewayLinks, ...peerLinks].flat()) link.close();
+    });
     await cluster.untilReady();
     return cluster;
   }
@@ -52,6 +91,11 @@ export class Cluster {
     if (fault === 'freeze') {
       child.kill('SIGSTOP');
       repair = () => child.kill('SIGCONT');
+    } else if (fault === 'cut' || fault === 'cut from the gateway') {
+      const toPeers = [...this.peerLinks[index], ...this.peerLinks.map((links) => links[index])];
+      const links = new Set([this.gatewayLinks[index], ...(fault === 'cut' ? toPeers : [])]);
+      for (const link of links) link.cut();
+      repair = () => Promise.all([...links].map((link) => link.mend()));
     } else if (fault === 'partition') {
       const others = ['node1', 'node2', 'node3'];
       await rpc(this.members[index], 'cluster_partition', [[others.splice(index, 1), others]]);

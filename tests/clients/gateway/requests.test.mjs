@@ -11,7 +11,7 @@ import { text } from 'node:stream/consumers';
 import { after, test } from 'node:test';
 import { createServer } from 'node:tls';
 import { accounts, post, rpc } from '../lib/nodes.mjs';
-import { foundry, praline, root, serve, skipped, startGateway } from '../lib/serve.mjs';
+import { foundry, praline, root, serve, skipped, start, startGateway } from '../lib/serve.mjs';
 import { Cluster, openSocket } from './cluster.mjs';
 
 const cluster = await Cluster.start({ after });
@@ -85,10 +85,9 @@ test('the page, backups, branches and injected faults pass through', async () =>
   assert.match(command('backup', 'chain.backup', '--url', url), /chain\.backup/);
   assert.equal((await rpc(url, 'branch_create', [{ name: 'b' }])).url, `${url}/branch/b`);
 
-  const { node } = await rpc(url, 'cluster_status');
-  await rpc(url, 'cluster_rpcFault', [node, { status: 503 }]);
-  assert.equal((await outcome(url, 'eth_chainId'))[0], 503);
-  await rpc(url, 'cluster_heal');
+  const chaos = await rpc(url, 'chaos_create', [{ name: 'c' }]);
+  await rpc(url, 'chaos_next', ['c', { fault: 'rateLimit' }]);
+  assert.equal((await outcome(chaos.url, 'eth_chainId'))[0], 429);
 });
 
 test("a client's own key is kept, also for a call without an id", async () => {
@@ -134,4 +133,18 @@ test('it refuses two clusters, a token of its own and a wrong URL', async (t) =>
   await assert.rejects(startGateway([members[0], other.urls[0]]), /belong to different clusters/);
   await assert.rejects(startGateway([`${members[0]}/t/secret`]), /append a token/);
   await assert.rejects(startGateway(['ws://127.0.0.1:1']), /is not a URL of a node/);
+});
+
+test('it names a member of another cluster, and follows one that is left alone', async (t) => {
+  const old = await Cluster.start(t);
+  await rpc(old.url, 'evm_mine');
+  await old.strike('stop', 0);
+  const single = start(praline, ['--nodes', '1', '--port', new URL(old.members[0]).port]);
+  t.after(() => single.stop());
+  await old.gateway.until(/node1 belongs to another cluster/g);
+  assert.equal(await rpc(old.url, 'eth_blockNumber'), '0x1');
+
+  await Promise.all([1, 2].map((index) => old.strike('stop', index)));
+  await old.gateway.until(/started a new cluster/g);
+  assert.equal(await rpc(old.url, 'eth_blockNumber'), '0x0');
 });

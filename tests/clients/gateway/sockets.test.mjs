@@ -4,6 +4,8 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { getCreateAddress } from 'ethers';
 import { accounts, rpc } from '../lib/nodes.mjs';
 import { Cluster, FAULTS, openSocket, until } from './cluster.mjs';
 
@@ -14,6 +16,7 @@ const TOPICS = [
   ['logs', { address: LOGGER }],
   ['newPendingTransactions'],
   ['transactionReceipts'],
+  ['newPendingTransactions', true],
 ];
 const from = accounts[0].address;
 const emit = (url) => rpc(url, 'eth_sendTransaction', [{ from, to: LOGGER }]);
@@ -94,6 +97,136 @@ test('pipelined calls keep their order and happen once (safety)', async (t) => {
   assert.equal(receipt.status, '0x1');
 });
 
+test('concurrent sends share entries, and keep their order through faults (safety)', async (t) => {
+  const cluster = await Cluster.start(t);
+  const { call } = await openSocket(cluster.url);
+  await call('anvil_setCode', LOGGER, TWO_LOGS);
+  const newLeader = async (used, step) => {
+    await rpc(cluster.members[used], 'cluster_transferLeader', [`node${((used + step) % 3) + 1}`]);
+  };
+
+  for (const fault of ['none', 'new leader', 'lost leader', ...FAULTS]) {
+    const used = await memberBehind(call);
+    await newLeader(used, 1);
+    await rpc(cluster.members[used], 'cluster_delay', [40]);
+    const first = Number(await call('eth_getTransactionCount', from));
+    const { appliedIndex } = await call('cluster_status');
+    const sends = [];
+    let striking;
+    for (let index = 0; index < 200; index += 1) {
+      const request = index < 150 ? { to: from } : { to: LOGGER, gas: '0x10000' };
+      sends.push(call('eth_sendTransaction', { from, ...request }));
+      if (fault === 'none' || index % 10) continue;
+      await sleep(20);
+      if (index !== 100) continue;
+      if (fault === 'new leader') striking = newLeader(used, 2);
+      else if (fault === 'lost leader') striking = cluster.strike('kill', (used + 1) % 3);
+      else striking = cluster.strike(fault, used);
+    }
+
+    const hashes = await Promise.all(sends);
+    const entries = (await call('cluster_status')).appliedIndex - appliedIndex;
+    assert.ok(entries < 150, `${fault}: ${entries} entries`);
+    const found = await Promise.all(hashes.map((hash) => call('eth_getTransactionByHash', hash)));
+    assert.deepEqual(
+      found.map(({ nonce }) => Number(nonce)),
+      hashes.map((_, index) => first + index),
+      fault,
+    );
+    const repair = await striking;
+    await repair?.();
+    await rpc(cluster.url, 'cluster_heal');
+  }
+});
+
+test('a send sees the effects of the sends before it', async (t) => {
+  const cluster = await Cluster.start(t);
+  const { call } = await openSocket(cluster.url);
+  await call('cluster_delay', 40);
+  const poor = `0x${'bb'.repeat(20)}`;
+  await call('anvil_impersonateAccount', poor);
+  const contract = getCreateAddress({ from, nonce: 1 });
+  const hashes = await Promise.all(
+    [
+      { from, to: poor, value: `0x${'f'.repeat(16)}` },
+      { from: poor, to: from, value: '0x1' },
+      // This deploys TWO_LOGS.
+      { from, data: `0x65${TWO_LOGS.slice(2)}5f526006601af3`, gas: '0x30000' },
+      { from, to: contract },
+    ].map((request) => call('eth_sendTransaction', request)),
+  );
+  const receipts = await Promise.all(hashes.map((hash) => call('eth_getTransactionReceipt', hash)));
+  assert.deepEqual(
+    receipts.map(({ status, logs }) => `${status} ${logs.length}`),
+    ['0x1 0', '0x1 0', '0x1 0', '0x1 2'],
+  );
+
+  const half = { from: poor, to: from, value: `0x${'8'.repeat(16)}` };
+  await Promise.all([
+    call('eth_sendTransaction', half),
+    assert.rejects(call('eth_sendTransaction', half), /insufficient funds/),
+  ]);
+
+  // In a shared block, the higher tips would come first.
+  const rising = accounts.map(({ address }, index) =>
+    call('eth_sendTransaction', {
+      from: address,
+      to: from,
+      maxPriorityFeePerGas: `0x${index + 1}000000`,
+    }),
+  );
+  const places = [];
+  for (const hash of await Promise.all(rising)) {
+    const { blockNumber, transactionIndex } = await call('eth_getTransactionReceipt', hash);
+    places.push(Number(blockNumber) + Number(transactionIndex) / 100);
+  }
+  assert.deepEqual(
+    places,
+    places.toSorted((a, b) => a - b),
+  );
+});
+
+test('an injected fault moves the app, unless no member is healthy', async (t) => {
+  const cluster = await Cluster.start(t);
+  const { url, members } = cluster;
+  const { call } = await openSocket(url);
+  const inject = (index, fault) => rpc(url, 'cluster_rpcFault', [`node${index + 1}`, fault]);
+  for (const fault of [
+    { status: 503 },
+    { status: 429 },
+    { hang: true },
+    { closeWebSockets: true },
+  ]) {
+    const used = await memberBehind(call);
+    const height = Number(await call('eth_blockNumber'));
+    await inject(used, fault);
+    await Promise.all([call('evm_mine'), rpc(url, 'evm_mine'), openSocket(url)]);
+    assert.equal(Number(await call('eth_blockNumber')), height + 2);
+    assert.match(await (await fetch(`${members[used]}/readyz`)).text(), /injected fault/);
+    await until(async () => (await cluster.memberInUse()) !== used);
+    await rpc(url, 'cluster_heal');
+    await cluster.untilReady();
+  }
+
+  for (const index of [0, 1, 2]) await inject(index, { status: 429 });
+  const response = await fetch(url, { method: 'POST', body: '{"id":1,"method":"eth_chainId"}' });
+  assert.equal(response.status, 429);
+  await assert.rejects(call('eth_chainId'), /injected fault/);
+});
+
+test('a branch outlasts a stall of its member', async (t) => {
+  const cluster = await Cluster.start(t);
+  const { url } = await rpc(cluster.url, 'branch_create', [{ name: 'b' }]);
+  const { call } = await openSocket(url);
+  const thaw = await cluster.strike('freeze', await cluster.memberInUse());
+  const mined = [call('evm_mine'), rpc(url, 'evm_mine')];
+  await cluster.gateway.until(/is unavailable: .*timed out/g);
+  mined.push(rpc(url, 'evm_mine'));
+  await sleep(2000);
+  await Promise.all([thaw(), ...mined]);
+  assert.equal(await call('eth_blockNumber'), '0x3');
+});
+
 test('large messages pass in both directions at once', async (t) => {
   const { call } = await openSocket((await Cluster.start(t)).url);
   const data = `0x${'00'.repeat(1_000_000)}`;
@@ -110,7 +243,11 @@ test('without a majority, calls fail and the socket waits', async (t) => {
   const repairs = [await cluster.strike('kill', 0), await cluster.strike('kill', 1)];
   await assert.rejects(call('eth_blockNumber'), { code: -32002 });
   await assert.rejects(call('evm_mine'), /the write will not happen/);
-  await assert.rejects(rpc(cluster.url, 'evm_mine'), /the write will not happen/);
+  await assert.rejects(
+    rpc(cluster.url, 'evm_mine'),
+    /stopped: node1, node2\); start them; the write will not happen/,
+  );
+  assert.doesNotMatch(cluster.programs[2].output, /(start them[^]*){3}/);
   assert.equal((await rpc(cluster.url, 'cluster_status')).node, 'node3');
 
   await Promise.all(repairs.map((repair) => repair()));
