@@ -23,8 +23,8 @@ use praline_types::RequestId;
 use std::{pin::pin, time::Duration};
 
 /// Starts an operation at a node and returns its number. The response is recorded in the history, unless the node stops
-/// first or the client disconnects after `hang_up_after`. With `late_copy_after`, a write has a key,
-/// and arrives a second time.
+/// first or the client disconnects after `hang_up_after`. With `late_copy_after`, a write has a
+/// key, and arrives a second time.
 pub(crate) fn send(
     process: &Process,
     (history, invariants): (&History, &Invariants),

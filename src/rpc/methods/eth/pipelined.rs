@@ -38,7 +38,8 @@ impl<'a> Pipelined<'a> {
     /// Returns `None` if later sends must wait for this one, or if the call has no such socket.
     pub(super) async fn prepare(call: &'a Call, write: &mut Write) -> Option<Self> {
         let turn = call.caller.attempt.as_ref()?.turn.as_ref()?;
-        if !turn.is_of_send() {
+        // The constant keeps this code out of the node for tabs.
+        if !cfg!(feature = "server") || !turn.is_of_send() {
             return None;
         }
 
