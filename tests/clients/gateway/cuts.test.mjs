@@ -45,12 +45,13 @@ for (const [transport, open] of Object.entries(transports)) {
       const filter = await call('eth_newBlockFilter');
       const sent = await sentCount(steady);
       await call('evm_mine');
+      const tooDeep = Number(await call('eth_blockNumber')) + 2;
 
       const deliver = await begin(used);
       const [, first] = await Promise.all([
         assert.rejects(call('eth_sendTransaction', { from, to: DOOR }), /execution reverted/),
         call('eth_getFilterChanges', filter),
-        assert.rejects(call('anvil_rollback', Number(await rpc(steady, 'eth_blockNumber')) + 2)),
+        assert.rejects(call('anvil_rollback', tooDeep)),
       ]);
       assert.equal(first.length, 1);
 
