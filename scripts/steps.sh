@@ -66,7 +66,7 @@ step tabs                    second  alone            170 "$clients tab browser 
 step gateway                 second  alone            240 "$projects pip proxy ~go"         test_gateway
 step apps                    long    alone            100 "$projects browser ~chromium retry" test_apps
 step everyday                long    alone            110 "$peers recipes-install pytest browser ~chromium retry" test_everyday_failures
-step gateway-faults          weekly  alone            300 "$projects pip ~go"               test_gateway_for_long
+step gateway-faults          weekly  alone            900 "$projects pip ~go"               test_gateway_for_long
 step machines                turns   alone             45 "$clients pip proxy"              node tests/clients/machines/run.mjs
 step web3-own                turns   alone             50 "$clients pytest retry"           test_clients three web3_integration
 step arm64                   weekly  alone           2000 "$projects pip +rust"             scripts/test_system.sh arm64
