@@ -20,7 +20,7 @@ export const cluster = {
   blocked: null, // why no write can succeed now, in a node's words
   faults: [],
   faultsAllowed: false,
-  gatewayPort: undefined, // of `praline --gateway`
+  gatewayPort: undefined, // of a gateway in the same process
   journal: [], // newest first: {at, text, tone}
 };
 
