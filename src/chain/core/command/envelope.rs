@@ -28,8 +28,6 @@ use std::sync::Arc;
 const FORMAT: u8 = 3;
 /// The first byte of a named chain's entry. The chain's number follows, and then the entry.
 const NAMED_FORMAT: u8 = 4;
-/// The number of cheats that take some milliseconds.
-const LONG_CHEATS: usize = 64;
 
 /// A change of the chain that is newer than version 0.2.0. New variants go to the end.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -239,44 +237,8 @@ impl Envelope {
 
     /// Returns whether applying the envelope may take more than some milliseconds.
     pub fn is_long(&self) -> bool {
-        match &self.extension {
-            None
-            | Some(
-                Extension::SeparateSnapshots
-                | Extension::SetBlockRules(_)
-                | Extension::KeepEarlierTime(_),
-            ) => self.entry.body.is_long(),
-            Some(Extension::DropSnapshots { first, last }) => first != last,
-            Some(
-                Extension::Prune { .. }
-                | Extension::Traces(_)
-                | Extension::Reorg(_)
-                | Extension::Contracts(_)
-                | Extension::Mocks(_)
-                | Extension::Refresh(_)
-                | Extension::RefreshOnward(_),
-            ) => true,
-            Some(Extension::AccountCheats(cheats)) => cheats.len() > LONG_CHEATS,
-            Some(
-                Extension::Identity(_)
-                | Extension::PruneTransactions { .. }
-                | Extension::EarlierHashes { .. }
-                | Extension::Notice(_)
-                | Extension::LoadsKeepSnapshots
-                | Extension::SetHabits(_)
-                | Extension::SetDefaultGasPrice(_)
-                | Extension::KeepOutcomes(_)
-                | Extension::Intent(_)
-                | Extension::Memo(_)
-                | Extension::Ruled(_)
-                | Extension::Replacements(_)
-                | Extension::AdoptHabits(..)
-                | Extension::Catalogue(_),
-            ) => false,
-            Some(Extension::Policy(change)) => change.has_cheats(),
-            Some(Extension::FreeCodes(hashes)) => hashes.len() > LONG_CHEATS,
-            Some(Extension::Chaos(step)) => matches!(step, ChaosStep::Reorg { .. }),
-        }
+        let is_long = |extension: &Extension| extension.kind().is_long;
+        self.entry.body.is_long() || self.extension.as_ref().is_some_and(is_long)
     }
 }
 
@@ -287,31 +249,12 @@ fn malformed(error: &postcard::Error) -> CodecError {
 impl Chain {
     /// Checks that an extension can be applied to this chain. The leader calls this before it proposes the extension.
     pub fn check_extension(&self, extension: &Extension) -> Result<(), Rejection> {
+        if extension.kind().is_leaders_own {
+            let reason = "only the leader makes this entry";
+            return Err(Rejection::InvalidValue(reason.to_owned()));
+        }
         match extension {
             Extension::AccountCheats(cheats) => self.check_account_cheats(cheats),
-            Extension::SeparateSnapshots
-            | Extension::DropSnapshots { .. }
-            | Extension::LoadsKeepSnapshots
-            | Extension::Traces(_)
-            | Extension::SetBlockRules(_)
-            | Extension::Prune { .. }
-            | Extension::PruneTransactions { .. }
-            | Extension::EarlierHashes { .. }
-            | Extension::Identity(_)
-            | Extension::Notice(_)
-            | Extension::SetHabits(_)
-            | Extension::SetDefaultGasPrice(_)
-            | Extension::Memo(_)
-            | Extension::AdoptHabits(..)
-            | Extension::Contracts(_) => Ok(()),
-            Extension::Reorg(_)
-            | Extension::FreeCodes(_)
-            | Extension::KeepOutcomes(_)
-            | Extension::Ruled(_)
-            | Extension::Replacements(_)
-            | Extension::KeepEarlierTime(_) => Err(Rejection::InvalidValue(
-                "only the leader makes this entry".to_owned(),
-            )),
             Extension::Chaos(step) => self.check_chaos(step),
             Extension::Intent(intent) => intent.resolve(self, None).map(drop),
             Extension::Mocks(change) => self.check_mocks(change),
@@ -320,6 +263,7 @@ impl Chain {
             Extension::Refresh(refresh) | Extension::RefreshOnward(refresh) => {
                 self.try_refresh(refresh).map(drop)
             }
+            _ => Ok(()),
         }
     }
 

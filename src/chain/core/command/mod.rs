@@ -7,8 +7,8 @@ mod codec;
 mod conditions;
 mod envelope;
 mod fork;
-mod growth;
 mod intent;
+mod kind;
 pub mod load;
 pub(crate) mod origin;
 mod protocol;
@@ -43,8 +43,8 @@ pub use start::{SettingsChange, StartStep};
 #[doc(hidden)]
 pub use {
     conditions::Conditions,
-    growth::Growth,
     intent::Intent,
+    kind::Growth,
     ruled::{Rule, RuledCommand, SendRule},
     steps::{Moment, Step},
 };
