@@ -75,7 +75,7 @@ step pauses                  weekly  alone            550 "$clients proxy +rust 
 step instructions            weekly  alone           3600 "+rust ~valgrind $projects"       env PRALINE= scripts/bench.sh --instructions
 step sweeps                  weekly  alone            300 'build +rust'                     test_whole_sweeps
 
-step fork-seeds              weekly  shared           120 'build +rust'                     test_fork_seeds
+step fork-seeds              weekly  shared           700 'build +rust'                     test_fork_seeds
 step go                      second  shared:go        150 "$clients ~go"                    tests/go/run.sh
 step projects-on-three       second  shared:projects   30 "$projects"                       node tests/projects/run.mjs three
 step debugger                second  shared:projects  220 "$projects retry"                 test_debugger

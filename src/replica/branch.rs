@@ -164,7 +164,6 @@ impl BranchPoint {
         let log = BranchLog::new(self.config.id, last, prepared.applier(), account);
         let environment: Arc<dyn Environment> = Arc::new(BranchEnvironment {
             node: Arc::clone(&self.main.environment),
-            stopped_at_ms: None,
         });
         let (config, beside) = (self.config.clone(), Beside::Branch(&self.main));
         let replica = prepared.start_beside(config, Arc::new(log), &environment, beside);

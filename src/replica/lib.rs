@@ -55,7 +55,7 @@ pub use log::raft::RaftLog;
 pub use members::follow::{MembersChange, follow_members};
 #[cfg(any(test, feature = "fuzzing"))]
 pub use message::fuzz_messages;
-pub use producer::mine::MINE_COUNT_MAX;
+pub use producer::MINE_COUNT_MAX;
 pub use shared::{EventHook, EventSink};
 pub use siblings::Siblings;
 pub use snapshot::StartError;

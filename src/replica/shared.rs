@@ -126,6 +126,8 @@ pub(super) struct Shared {
     /// The monotonic time until which writes do not wait for memory, because one has just waited in
     /// vain.
     pub(super) refuses_until_ms: std::sync::atomic::AtomicU64,
+    /// Whether this node's last request for facts has failed, as it always does offline.
+    pub(super) has_failed_fetch: std::sync::atomic::AtomicBool,
 }
 
 impl fmt::Debug for Shared {
@@ -186,7 +188,12 @@ impl Shared {
             listener: OnceLock::new(),
             pruning_warning: Mutex::default(),
             refuses_until_ms: 0.into(),
+            has_failed_fetch: false.into(),
         }
+    }
+
+    pub(super) fn provider_fails(&self) -> bool {
+        (self.has_failed_fetch).load(std::sync::atomic::Ordering::Relaxed)
     }
 
     /// Describes a process that would apply this chain's entries, and has no memory for more data.

@@ -11,7 +11,7 @@ use crate::{
     log::ReplicatedLog,
     members::Members,
     pace::Pace,
-    producer::{self, MissingLists},
+    producer::{self, WantedFacts},
     read_index::ReadIndex,
     router::{FORWARDED_TOTAL_MAX, Router},
     shared::{EventSink, Shared},
@@ -20,6 +20,7 @@ use crate::{
 };
 use alloy::primitives::{B256, Bytes};
 use futures::future::BoxFuture;
+use futures::future::join_all;
 use praline_chain::{Chain, Positions, archive::Archive, command::Cheat, spec::ChainSpec};
 use praline_consensus::AppliedState;
 use praline_types::{ByteBudget, LogIndex};
@@ -154,7 +155,7 @@ impl Prepared {
         let environment = &environment;
         let pace =
             beside.pace(|| Pace::new(&log, environment, config.timeout_ms / producer::BUILD_SHARE));
-        let (submissions, missing) = producer::start(
+        let (submissions, wanted) = producer::start(
             log.clone(),
             environment,
             shared.clone(),
@@ -200,33 +201,41 @@ impl Prepared {
             read_index,
             router,
         });
-        environment.spawn(Box::pin(request_facts(Arc::downgrade(&inner), missing)));
+        environment.spawn(Box::pin(request_facts(Arc::downgrade(&inner), wanted)));
         Replica(inner)
     }
 }
 
-/// Fetches facts that pooled transactions lack. A list that cannot be read is tried again after the others. The
-/// reference is weak, because a killed member must release its files.
-async fn request_facts(weak: Weak<Inner>, mut missing: MissingLists) {
-    let mut is_known = false;
-    while let Some(keys) = missing.first().await {
+/// Fetches facts that pooled transactions lack. After a failure, the lists are tried one at a time
+/// and in turn. The reference is weak, because a killed member must release its files.
+async fn request_facts(weak: Weak<Inner>, mut wanted: WantedFacts) {
+    let mut has_failed = false;
+    while let Some(mut lists) = wanted.all().await {
         let Some(member) = weak.upgrade() else {
             return;
         };
-        let Err(error) = member.router.fetch_facts(keys.clone(), None).await else {
-            is_known = false;
-            missing.remove(&keys);
+        if has_failed {
+            lists.truncate(1);
+        }
+        let fetches = lists.iter().map(async |keys| {
+            let fetched = member.router.fetch_facts(keys.clone(), None).await;
+            match fetched {
+                Ok(()) => wanted.remove(keys),
+                Err(_) => wanted.postpone(keys),
+            }
+            fetched.err()
+        });
+        let Some(error) = join_all(fetches).await.into_iter().flatten().next() else {
+            has_failed = false;
             member.router.fetch_for_pool(None);
             continue;
         };
-        if is_known {
+
+        if std::mem::replace(&mut has_failed, true) {
             tracing::debug!(%error, "transactions still wait");
         } else {
-            // One warning is enough.
             tracing::warn!(%error, "cannot fetch values of the live network; transactions stay in the pool");
-            is_known = true;
         }
-        missing.postpone(&keys);
         member.router.give_up_chaos(&error).await;
         let pause = member.environment.sleep(FACTS_PAUSE);
         drop(member);
@@ -234,7 +243,7 @@ async fn request_facts(weak: Weak<Inner>, mut missing: MissingLists) {
         // The transaction may have come into the pool during the pause.
         let member = weak.upgrade();
         if member.is_some_and(|member| member.shared.head().pool().is_empty()) {
-            missing.clear();
+            wanted.clear();
         }
     }
 }

@@ -314,7 +314,6 @@ impl ChainSet {
         };
         let environment: Arc<dyn Environment> = Arc::new(BranchEnvironment {
             node: Arc::clone(&main.environment),
-            stopped_at_ms: None,
         });
         let prepared = Prepared {
             shared: Arc::clone(shared),

@@ -10,8 +10,6 @@ use std::{sync::Arc, time::Duration};
 #[derive(Debug)]
 pub(crate) struct BranchEnvironment {
     pub(crate) node: Arc<dyn Environment>,
-    /// The time that the wall clock shows while a missed block is mined.
-    pub(crate) stopped_at_ms: Option<u64>,
 }
 
 impl Environment for BranchEnvironment {
@@ -20,7 +18,7 @@ impl Environment for BranchEnvironment {
     }
 
     fn now_ms(&self) -> u64 {
-        self.stopped_at_ms.unwrap_or_else(|| self.node.now_ms())
+        self.node.now_ms()
     }
 
     fn monotonic_ms(&self) -> u64 {

@@ -5,11 +5,7 @@
 use super::refusals::Refusals;
 use crate::message::Submitted;
 use futures::channel::oneshot;
-use praline_chain::{
-    Rejection,
-    command::{Command, Outcome},
-    session::Anchor,
-};
+use praline_chain::{Rejection, command::Command, session::Anchor};
 use praline_types::RequestId;
 use std::sync::{Arc, Weak};
 use tokio::sync::mpsc;
@@ -26,31 +22,6 @@ pub(super) struct Submission {
     pub(super) reply: Reply,
 }
 
-impl Submission {
-    /// Returns one step of this write, whose response goes to the producer itself.
-    pub(super) fn part(
-        &self,
-        request: RequestId,
-        command: Command,
-    ) -> (Self, oneshot::Receiver<Submitted>) {
-        let (sender, response) = oneshot::channel();
-        let reply = Reply {
-            request,
-            sender,
-            refusals: self.reply.refusals.clone(),
-            has_begun: self.reply.has_begun,
-            outcome: None,
-        };
-        let part = Self {
-            request,
-            anchor: self.anchor,
-            command: Arc::new(command),
-            reply,
-        };
-        (part, response)
-    }
-}
-
 /// The channel for the response to a write.
 pub(super) struct Reply {
     request: RequestId,
@@ -58,8 +29,6 @@ pub(super) struct Reply {
     refusals: Refusals,
     /// Whether earlier entries have done a part of the write.
     pub(super) has_begun: bool,
-    /// The outcome that a rule puts in place of the write's own.
-    pub(super) outcome: Option<Outcome>,
 }
 
 impl Reply {
@@ -158,7 +127,6 @@ impl Submissions {
             sender,
             refusals: self.refusals.clone(),
             has_begun: false,
-            outcome: None,
         };
         let queued = Queued {
             request,

@@ -278,10 +278,11 @@ impl Router {
 
     async fn fetch(&self, keys: Vec<FactKey>, call: Option<String>) -> Result<(), WriteError> {
         let lists = match &self.main {
-            Some(main) => self.facts_through(main, keys, call).await?,
-            None => self.fetcher.fetch(keys, call).await?,
+            Some(main) => self.facts_through(main, keys, call).await,
+            None => self.fetcher.fetch(keys, call).await,
         };
-        for write in fetcher::writes(lists) {
+        self.shared.has_failed_fetch.store(lists.is_err(), Relaxed);
+        for write in fetcher::writes(lists?) {
             for command in self.readable(write.into()).await? {
                 let attempts = Attempts::new(self.environment.request_id());
                 self.attempt(&attempts, &command).await?;

@@ -4,10 +4,11 @@
 
 #![allow(clippy::print_stdout)]
 
+mod load;
 mod world;
 
 use alloy::primitives::{B256, Bytes, U256, keccak256};
-use futures::future::join_all;
+use futures::future::{LocalBoxFuture, join_all};
 use praline_chain::{
     chaos::Draw,
     command::{Cheat, Write},
@@ -16,7 +17,10 @@ use praline_chain::{
 use praline_replica::api::Backend as _;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
-use std::{cell::Cell, sync::atomic::Ordering::Relaxed, time::Duration};
+use std::{
+    cell::Cell, fmt::Debug, panic::AssertUnwindSafe, sync::atomic::Ordering::Relaxed,
+    time::Duration,
+};
 use tokio::time::{Instant, sleep, timeout};
 use world::{CONTRACT, Place, World};
 
@@ -230,31 +234,40 @@ impl Case {
     }
 }
 
-#[test]
-fn every_request_finishes_after_a_bounded_number_of_fetches() {
+/// Checks the case of each seed in virtual time, and prints those that fail.
+fn check_seeds<C: Copy + Debug>(
+    known: &[u64],
+    draw: fn(u64) -> C,
+    check: fn(C) -> LocalBoxFuture<'static, ()>,
+) {
     let seeds = std::env::var("PRALINE_FORK_SEEDS").map_or(40, |count| count.parse().unwrap());
     let fails = |seed: &u64| {
-        let case = Case::draw(*seed);
-        let ended = std::panic::catch_unwind(|| {
+        let case = draw(*seed);
+        let ended = std::panic::catch_unwind(AssertUnwindSafe(|| {
             let mut builder = tokio::runtime::Builder::new_current_thread();
-            let longest = builder
-                .enable_time()
-                .start_paused(true)
-                .build()
-                .unwrap()
-                .block_on(case.run());
-            assert!(
-                case.source.0 != "a constant" || longest.is_zero(),
-                "a write has waited for {longest:?}"
-            );
-        });
+            let runtime = builder.enable_time().start_paused(true).build().unwrap();
+            runtime.block_on(check(case));
+        }));
         ended
             .inspect_err(|_| println!("seed {seed}: {case:?}"))
             .is_err()
     };
+    let seeds = (0..seeds).chain(known.iter().copied());
+    assert_eq!(seeds.filter(fails).count(), 0);
+}
+
+#[test]
+fn every_request_finishes_after_a_bounded_number_of_fetches() {
     // In these two, clients of different nodes mine at the same time.
-    let known = [1572, 1630];
-    assert_eq!((0..seeds).chain(known).filter(fails).count(), 0);
+    check_seeds(&[1572, 1630], Case::draw, |case| {
+        Box::pin(async move {
+            let longest = Box::pin(case.run()).await;
+            assert!(
+                case.source.0 != "a constant" || longest.is_zero(),
+                "a write has waited for {longest:?}"
+            );
+        })
+    });
 }
 
 #[tokio::test(start_paused = true)]
@@ -281,7 +294,7 @@ async fn the_next_leader_mines_a_transaction_for_which_blocks_have_waited() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_hold_that_was_too_short_doubles() {
+async fn a_pause_that_was_too_short_doubles() {
     let case = Case {
         source: SOURCES[7],
         mining: Mining::Auto,
@@ -294,7 +307,7 @@ async fn a_hold_that_was_too_short_doubles() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn blocks_go_on_if_the_network_fails_during_a_hold() {
+async fn blocks_go_on_if_the_network_fails_during_a_pause() {
     let world = ATTESTATION.start().await;
     let outage = async {
         sleep(Duration::from_secs(1)).await;
@@ -303,7 +316,7 @@ async fn blocks_go_on_if_the_network_fails_during_a_hold() {
         world.network.is_down.store(false, Relaxed);
     };
     let (number, ()) = tokio::join!(ATTESTATION.send(&world, 0), outage);
-    assert!((1_022..1_030).contains(&number), "{number}");
+    assert!((1_030..1_034).contains(&number), "{number}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -6,6 +6,7 @@ use alloy::{
     primitives::{Address, B256, Bytes, U256, keccak256},
 };
 use futures::future::{BoxFuture, FutureExt as _, ready};
+use parking_lot::Mutex;
 use praline_chain::{
     ForkBase, ForkPoint,
     facts::{FactKey, Facts},
@@ -24,6 +25,7 @@ use praline_replica::{
 use praline_types::RequestId;
 use serde_json::{Value, json};
 use std::{
+    collections::BTreeSet,
     sync::{
         Arc,
         atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
@@ -82,12 +84,16 @@ pub(super) struct Network {
     code: Bytes,
     pub(super) delay_ms: AtomicU64,
     pub(super) is_down: AtomicBool,
+    /// Whether no node has a URL any more.
+    pub(super) is_absent: AtomicBool,
     pub(super) fetches: AtomicU64,
+    /// The slots that were read. The real client also asks only once for each.
+    pub(super) slots: Mutex<BTreeSet<U256>>,
 }
 
 impl Upstream for Network {
     fn host(&self) -> Option<String> {
-        Some("slow".to_owned())
+        (!self.is_absent.load(Relaxed)).then(|| "slow".to_owned())
     }
 
     fn set_url(&self, _: String, _: Option<ForkPoint>) -> BoxFuture<'_, Result<(), UpstreamError>> {
@@ -143,6 +149,7 @@ impl Upstream for Network {
                 }
                 FactKey::Account(address) => facts.accounts.push((address, None)),
                 FactKey::Slot(CONTRACT, slot) => {
+                    self.slots.lock().insert(slot);
                     facts
                         .slots
                         .push((CONTRACT, slot, keccak256(B256::from(slot)).into()));
@@ -238,13 +245,18 @@ impl World {
         }
     }
 
-    pub(super) async fn ask(&self, client: usize, method: &str, params: Value) -> Value {
+    /// Returns the whole response to a request.
+    pub(super) async fn call(&self, client: usize, method: &str, params: Value) -> Value {
         let request = json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params});
         let response = self.clients[client % 3]
             .answer(request.to_string().as_bytes())
             .await;
-        let mut response: Value = serde_json::from_slice(&response.unwrap()).unwrap();
-        assert!(response["error"].is_null(), "{request}: {response}");
+        serde_json::from_slice(&response.unwrap()).unwrap()
+    }
+
+    pub(super) async fn ask(&self, client: usize, method: &str, params: Value) -> Value {
+        let mut response = self.call(client, method, params).await;
+        assert!(response["error"].is_null(), "{method}: {response}");
         response["result"].take()
     }
 }

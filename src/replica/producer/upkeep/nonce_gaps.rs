@@ -3,14 +3,14 @@
 //!
 //! Concurrent requests overtake each other, so a gap is closed only once its sender is quiet.
 
-use super::{Producer, transactions::Accepted};
+use super::{Job, Timer, sleep};
+use crate::producer::plan::{Decision, Leader, Sends, Task, from_fn};
 use alloy::primitives::Address;
-use futures::future::{BoxFuture, FutureExt as _, pending};
 use praline_chain::{
     Chain,
     command::{Body, Cheat},
 };
-use std::{collections::BTreeMap, ops::Range, time::Duration};
+use std::{collections::BTreeMap, ops::Range};
 
 /// The time without a new transaction of the sender after which its gap is closed.
 const QUIET_MS: u64 = 2_000;
@@ -82,49 +82,43 @@ impl NonceGaps {
     }
 }
 
-impl Producer {
-    /// Returns the chain if it has gaps that this leader is to close.
-    fn chain_with_gaps(&self) -> Option<&Chain> {
-        self.tip_chain().filter(|chain| {
-            chain.configured_spec().local().keeps_wallets
-                && self.shared.branch.is_none()
-                && !self.shared.is_named
-                && chain.pool().len() > chain.pool().pending_len()
-        })
+impl Job for NonceGaps {
+    fn timer(&mut self, leader: &mut Leader<'_>) -> Option<Timer> {
+        has_gaps(leader).then(|| sleep(leader, CHECK_MS))
     }
 
-    pub(super) fn gap_timer(&self) -> BoxFuture<'static, ()> {
-        match self.chain_with_gaps() {
-            Some(_) => self.environment.sleep(Duration::from_millis(CHECK_MS)),
-            None => pending().boxed(),
+    fn begin(&mut self, leader: Leader<'_>) -> Option<Box<dyn Task + '_>> {
+        if !has_gaps(&leader) {
+            self.by_sender.clear();
+            return None;
         }
-    }
+        let now_ms = leader.node.monotonic_ms();
+        if now_ms < self.next_check_ms || leader.notes.drafts.holds_writes() {
+            return None;
+        }
+        self.next_check_ms = now_ms + CHECK_MS;
 
-    pub(super) async fn close_nonce_gaps(&mut self) {
-        let Some(chain) = self.chain_with_gaps().cloned() else {
-            return self.nonce_gaps.by_sender.clear();
-        };
-        let now_ms = self.environment.monotonic_ms();
-        if now_ms < self.nonce_gaps.next_check_ms {
-            return;
+        let mut due = self.due(leader.chain, now_ms).into_iter();
+        if due.len() == 0 || leader.node.check_room().is_err() {
+            return None;
         }
-        self.nonce_gaps.next_check_ms = now_ms + CHECK_MS;
-
-        let due = self.nonce_gaps.due(&chain, now_ms);
-        if due.is_empty() || self.check_room(false).is_err() || !self.leads_a_majority().await {
-            return;
-        }
-        for (address, Range { start, end: nonce }) in due {
+        let mut mining = leader.chain.settings().automine.then(Sends::of_pool);
+        Some(Box::new(from_fn(move |leader| {
+            let Some((address, Range { start, end: nonce })) = due.next() else {
+                return mining
+                    .as_mut()
+                    .map_or(Ok(Decision::Done), |it| it.next(leader));
+            };
             tracing::warn!(
                 "raised the nonce of {address} from {start} to {nonce}, as its wallet expects (`--keep-wallets`)"
             );
             let body = Body::Cheat(Cheat::SetNonce { address, nonce });
-            self.propose(Vec::new(), body, Vec::new(), Vec::new()).await;
-        }
-
-        if let Some(chain) = self.tip_chain().filter(|chain| chain.settings().automine) {
-            let mut pool = chain.pool().clone();
-            self.mine_ready(&mut pool, &mut Accepted::new()).await;
-        }
+            Ok(Decision::Propose(body.into()))
+        })))
     }
+}
+
+fn has_gaps(leader: &Leader<'_>) -> bool {
+    let pool = leader.chain.pool();
+    pool.len() > pool.pending_len() && leader.keeps_wallets()
 }

@@ -1,5 +1,6 @@
 //! Signs transactions, and decides whether the pool takes them.
 
+use super::Leader;
 use crate::router::prepare::sender_of;
 use alloy::rpc::types::TransactionRequest;
 use praline_chain::{
@@ -14,13 +15,13 @@ use std::sync::Arc;
 
 /// Checks a transaction and adds it to `pool`.
 pub(super) fn admit(
-    chain: &Chain,
+    leader: &Leader<'_>,
     pool: &mut Pool,
     write: Option<&Write>,
     send_rules: &[Rule],
-    now_ms: u64,
-    limits: &praline_chain::limits::NodeLimits,
 ) -> Result<Arc<SignedTransaction>, Rejection> {
+    let chain = leader.chain;
+    let now_ms = leader.now_ms();
     let forks = chain.next_rules(chain.next_timestamp(now_ms));
     let signed = |request, permission| -> Result<_, Rejection> {
         let signed = sign(chain, pool, request, permission, send_rules, now_ms)?;
@@ -75,7 +76,7 @@ pub(super) fn admit(
     let nonce = account.nonce;
     let waiting = pool.by_nonce(transaction.sender, transaction.nonce());
     validate::against_waiting(&transaction, waiting.map(|waiting| &**waiting))?;
-    pool.check_room(&transaction, limits)?;
+    pool.check_room(&transaction, &leader.node.limits)?;
     if outbids {
         pool.replace(transaction.clone(), nonce)?;
     } else {

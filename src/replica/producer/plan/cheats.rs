@@ -1,0 +1,120 @@
+//! Plans cheats, and the entries of a reset.
+
+use super::{Decision, Leader, Proposal, Refusal, Task, single::Planned};
+use crate::producer::older;
+use praline_chain::{
+    Chain,
+    command::{Answer, Body, Cheat, Outcome},
+    state::StateRead as _,
+};
+use praline_types::RequestId;
+use std::collections::VecDeque;
+
+pub(super) fn cheat(leader: &mut Leader<'_>, cheat: &Cheat) -> Planned {
+    let Leader { chain, node, .. } = *leader;
+    if matches!(
+        cheat,
+        Cheat::SetTime { .. }
+            | Cheat::IncreaseTime { .. }
+            | Cheat::Revert { .. }
+            | Cheat::SetBlockGasLimit { .. }
+            | Cheat::SetNextBlockTimestamp { .. }
+    ) {
+        older::adopt_block_rules(leader, &[])?;
+    }
+    if cheat.needs_history() || chain.reverts_to_pruned(cheat) {
+        leader.history()?;
+    }
+    let extension = older::beside_cheat(leader, cheat)?;
+
+    chain.check_room_for(cheat, &node.limits)?;
+    if node.shared.branch.is_some() {
+        chain.check_kept(cheat, &*node.shared.archive)?;
+    }
+    let (cheat, outcome) = chain.resolve_cheat(cheat.clone(), leader.now_ms())?;
+    if restarts_interval(chain, &cheat) {
+        leader.notes.next_interval_ms = None;
+    }
+    Ok((Proposal::from(Body::Cheat(cheat)).with(extension), outcome))
+}
+
+/// Returns whether a cheat sets an interval, which then counts from now on.
+fn restarts_interval(chain: &Chain, cheat: &Cheat) -> bool {
+    let settings = chain.settings();
+    match cheat {
+        Cheat::SetIntervalMining { .. } => true,
+        // Otherwise it only adds automine.
+        Cheat::SetMixedMining { interval_ms } => {
+            settings.automine || *interval_ms != settings.interval_mining_ms
+        }
+        _ => false,
+    }
+}
+
+/// Resets the chain. That entry must have the same effect on all members and in all versions, so it
+/// restores the first settings. Further entries apply the cluster's settings, and the clock of
+/// `--timestamp`.
+pub(super) struct Reset {
+    request: RequestId,
+    /// The cheats that are still to be proposed; `None` before the first entry.
+    cheats: Option<VecDeque<Cheat>>,
+}
+
+impl Reset {
+    pub(super) fn new(request: RequestId) -> Self {
+        Self {
+            request,
+            cheats: None,
+        }
+    }
+
+    fn first_entry(&mut self, leader: &mut Leader<'_>) -> Result<Proposal, Refusal> {
+        let mut cheats = older::known_cheats(leader, leader.node.shared.policy.after_reset())?;
+        let spec = leader.chain.configured_spec();
+        if spec.dev.clock_from_genesis {
+            cheats.push_back(Cheat::SetTime {
+                timestamp: spec.genesis.timestamp,
+                now_ms: leader.now_ms(),
+            });
+        }
+
+        // An earlier leader, with other cheats, may have committed the reset itself.
+        let proposal = if leader.chain.sessions().get(&self.request).is_some() {
+            after_reset(leader.chain, cheats.pop_front())
+        } else {
+            cheat(leader, &Cheat::Reset)?.0
+        };
+        self.cheats = Some(cheats);
+        Ok(proposal)
+    }
+}
+
+impl Task for Reset {
+    fn next(&mut self, leader: &mut Leader<'_>) -> Result<Decision, Refusal> {
+        let mut proposal = match &mut self.cheats {
+            None => self.first_entry(leader)?,
+            Some(cheats) if cheats.is_empty() => return Ok(Decision::Done),
+            Some(cheats) => after_reset(leader.chain, cheats.pop_front()),
+        };
+        let complete = self.cheats.as_ref().is_some_and(VecDeque::is_empty);
+        let is_alone = complete && proposal.body == Body::Cheat(Cheat::Reset);
+        proposal.answers.push(Answer {
+            request: self.request,
+            outcome: (!is_alone).then_some(Outcome::Done),
+            complete,
+        });
+        Ok(Decision::Propose(proposal))
+    }
+}
+
+/// Returns the entry for a cheat that follows a reset. It is empty if the chain refuses the cheat,
+/// or already has the account to fund: if an earlier leader began the reset, other writes may have
+/// come between.
+fn after_reset(chain: &Chain, cheat: Option<Cheat>) -> Proposal {
+    let is_due = |cheat: &Cheat| match cheat {
+        Cheat::SetBalance { address, .. } => matches!(chain.state().account(*address), Ok(None)),
+        _ => chain.check_cheat(cheat).is_ok(),
+    };
+    let due = cheat.filter(is_due);
+    due.map_or_else(Proposal::empty, |cheat| Body::Cheat(cheat).into())
+}
