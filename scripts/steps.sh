@@ -110,6 +110,7 @@ step amsterdam               weekly  shared:go        600 "$projects pip ~go ~ja
 step newest-geth             weekly  shared:go        300 "$clients ~go"                    tests/go/newest.sh
 step commands                weekly  shared           700 "$peers"                          test_command_lines
 step notices                 weekly  shared           500 '+rust'                           test_files ../npm/notices/test.mjs
+step metamask                weekly  shared           120 "$projects"                       test_metamask
 step bundler                 weekly  shared           120 "$projects"                       test_bundler
 step offline                 weekly  shared           140 "$clients pip"                    as_one_test node tests/clients/offline.mjs
 step anvils                  weekly  shared           120 "$projects"                       test_anvils
@@ -264,6 +265,8 @@ test_gateway() {
 test_gateway_for_long() { PRALINE_FAULTS=60 test_gateway; }
 
 test_apps() { scripts/npm_install.sh tests/projects/apps && test_files apps/{test,wallets.test}.mjs; }
+
+test_metamask() { node tests/projects/install.mjs apps/metamask && test_files apps/metamask/test.mjs; }
 
 test_bundler() { scripts/npm_install.sh tests/projects/apps/bundler && test_files apps/bundler/test.mjs; }
 

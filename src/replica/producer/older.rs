@@ -11,7 +11,7 @@ use praline_chain::{
     command::{Body, Cheat, Command, Extension, Write},
     import::ImportedBlock,
 };
-use std::{collections::VecDeque, sync::Arc};
+use std::sync::Arc;
 
 /// The pause between two questions about the rules of blocks, while a member is too old for them.
 const PROBE_PAUSE_MS: u64 = 5_000;
@@ -113,19 +113,9 @@ pub(super) fn beside_cheat(
     Ok(is_due.then_some(Extension::SeparateSnapshots))
 }
 
-/// Leaves out the cheats that a member does not understand.
-pub(super) fn known_cheats(
-    leader: &Leader<'_>,
-    cheats: Vec<Cheat>,
-) -> Result<VecDeque<Cheat>, Refusal> {
-    let mut known = VecDeque::new();
-    for cheat in cheats {
-        let requirement = Command::from(Write::Cheat(cheat.clone())).requirement();
-        if all_know(leader, requirement.protocol())? {
-            known.push_back(cheat);
-        }
-    }
-    Ok(known)
+/// Returns whether all members understand the entries of a write.
+pub(super) fn knows_write(leader: &Leader<'_>, write: Write) -> Result<bool, Refusal> {
+    all_know(leader, Command::from(write).requirement().protocol())
 }
 
 /// Returns the entry that removes the `depth` blocks after `target`.

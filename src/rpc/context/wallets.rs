@@ -1,15 +1,21 @@
-//! Serves clients that remember an earlier chain. With `--keep-wallets`, a new chain continues
-//! above the old one's block number, and otherwise the terminal recommends that flag. Gaps of
-//! nonces are closed by the leader's producer.
+//! Serves clients that remember an earlier chain. With `--keep-wallets`, the chain continues above
+//! the highest block number that they may have seen: at once after a start or a reset, and after a
+//! revert as soon as a client asks for a lost block. Without the flag, the terminal recommends it.
+//! Gaps of nonces are closed by the leader's producer.
 
+mod heights;
 mod memory;
 
 pub use memory::ClientMemory;
 
 use super::{Context, filters::FilterKind, report::printer::CAN_PRINT};
 use crate::protocol::error::{Cause, RpcError};
-use praline_chain::command::Write;
-use praline_replica::api::{Backend, WriteError};
+use heights::{Heights, Highest};
+use praline_chain::{
+    Chain,
+    command::{Command, Conditions, Rule, Write},
+};
+use praline_replica::api::{Backend, ReadError, WriteError};
 use serde_json::Value;
 use std::sync::{
     Arc, Once, OnceLock,
@@ -22,6 +28,7 @@ const PARAMS_MAX: usize = 64 << 10;
 #[derive(Debug, Default)]
 pub(crate) struct Wallets {
     memory: OnceLock<Arc<ClientMemory>>,
+    heights: OnceLock<Arc<Heights>>,
     /// Once a client has created a filter here, an unknown one may merely have been removed.
     has_had_filter: AtomicBool,
 }
@@ -42,12 +49,68 @@ impl Context {
             .map(|memory| &**memory)
     }
 
-    /// Returns the highest block number that a client may have seen.
-    pub(crate) fn highest_block(&self) -> u64 {
-        let remembered = self.client_memory().and_then(ClientMemory::highest_block);
-        remembered
-            .unwrap_or(0)
-            .max(self.backend.local().head().header.number)
+    /// Begins to remember the block numbers, in files if this node has a [`ClientMemory`].
+    #[cfg_attr(
+        not(feature = "server"),
+        expect(dead_code, reason = "the flag does not apply to a tab")
+    )]
+    pub(crate) fn remember_heights(&self) {
+        if !self.keeps_wallets() {
+            return;
+        }
+        let stored = || self.client_memory().map(ClientMemory::heights);
+        let heights = &self.node.wallets.heights;
+        let heights = Arc::clone(heights.get_or_init(|| stored().unwrap_or_default()));
+        let backend = Arc::downgrade(&self.backend);
+        let note_head = move || {
+            if let Some(backend) = backend.upgrade() {
+                heights.note_head(&backend.local());
+            }
+        };
+        note_head();
+        self.backend.after_each_event(Box::new(note_head));
+    }
+
+    /// Returns the highest block numbers that clients may have seen, if this chain keeps wallets.
+    pub(crate) fn highest_blocks(&self) -> Option<Highest> {
+        let heights = self.node.wallets.heights.get()?;
+        self.is_main_chain().then(|| {
+            heights.note_head(&self.backend.local());
+            heights.highest()
+        })
+    }
+
+    /// Returns whether clients may have seen a higher block than this node has.
+    pub(crate) fn has_lost_height(&self) -> bool {
+        self.highest_blocks().is_some_and(|highest| {
+            let chain = self.backend.local();
+            highest.for_chain(&chain) > Some(chain.head().header.number)
+        })
+    }
+
+    /// Mines above the highest block if one of these numbers lies between it and the head. If that
+    /// fails, the request that has named the block gets its usual answer.
+    pub(crate) async fn restore_height(&self, numbers: &[u64]) {
+        let Some(highest) = self.highest_blocks() else {
+            return;
+        };
+        let lost_in = |chain: &Chain| {
+            let top = highest.for_chain(chain)?;
+            let lost = chain.head().header.number.saturating_add(1)..=top;
+            Some((*numbers.iter().find(|it| lost.contains(it))?, top))
+        };
+        // This node may only be behind the leader.
+        if lost_in(&self.backend.local()).is_some()
+            && let Ok(chain) = self.backend.read().await
+            && let Some((asked, top)) = lost_in(&chain)
+            && let Ok(true) = mine_above(&*self.backend, top).await
+        {
+            tracing::warn!(
+                "mined up to block {}, because a wallet asks for block {asked}, which a revert or \
+                 a rollback has removed (`--keep-wallets`)",
+                top + 1
+            );
+        }
     }
 
     pub(crate) fn note_new_filter(&self, id: &str, kind: FilterKind) {
@@ -92,10 +155,17 @@ impl Context {
     }
 }
 
+/// Reads the parameters of a request, unless they are too large to search for a block number.
+pub(crate) fn parse_params(params: &str) -> Option<Value> {
+    if params.len() > PARAMS_MAX {
+        return None;
+    }
+    serde_json::from_str(params).ok()
+}
+
 /// Returns the block that a request names by its number.
 fn named_block(method: &str, params: &str) -> Option<u64> {
-    let params: Value =
-        serde_json::from_str(Some(params).filter(|_| params.len() <= PARAMS_MAX)?).ok()?;
+    let params = parse_params(params)?;
     let block = match method {
         "eth_getLogs" => &params[0]["fromBlock"],
         "eth_getStorageAt" | "eth_getProof" => &params[2],
@@ -104,17 +174,57 @@ fn named_block(method: &str, params: &str) -> Option<u64> {
     u64::from_str_radix(block.as_str()?.strip_prefix("0x")?, 16).ok()
 }
 
-/// Mines empty blocks until the head is above `number`. They share a second, so the clock stays.
-pub(crate) async fn mine_above(backend: &dyn Backend, number: u64) -> Result<(), WriteError> {
-    if let Some(distance) = number.checked_sub(backend.local().head().header.number) {
-        let count = distance.saturating_add(1);
-        backend
-            .write(Write::MineRange {
-                count,
-                interval_seconds: Some(0),
-                timestamp: None,
-            })
-            .await?;
+/// Brings a chain that has replaced another one above the blocks that clients may have seen.
+pub(crate) async fn continue_above(
+    backend: &dyn Backend,
+    highest: &Highest,
+) -> Result<(), WriteError> {
+    if let Some(number) = highest.for_chain(&backend.local()) {
+        mine_above(backend, number).await?;
+    }
+
+    let chain = backend.local();
+    let head = chain.head().header.number;
+    if chain.fork().is_some()
+        && let Some(other) = highest.of_all().filter(|other| *other > head)
+    {
+        tracing::warn!(
+            "this fork stays at its network's block {head}, but wallets may remember block {other} \
+             of another chain; reset the wallet, or give each network its own `--chain-id`"
+        );
     }
     Ok(())
+}
+
+/// Mines until the head is above `number`, and returns whether that was necessary. The blocks share
+/// a second, so the clock stays.
+async fn mine_above(backend: &dyn Backend, number: u64) -> Result<bool, WriteError> {
+    let read_head = async || match backend.read().await {
+        Ok(chain) => Ok(chain.head().header.number),
+        Err(ReadError::Unavailable(unavailable)) => Err(WriteError::Unavailable(unavailable)),
+    };
+    let mut head = read_head().await?;
+    while head <= number {
+        // The count is right only for this head, so the leader refuses it for any other.
+        let mut conditions = Conditions::default();
+        conditions.block_number = (Some(head), Some(head));
+        let range = Command::from(Write::MineRange {
+            count: number - head + 1,
+            interval_seconds: Some(0),
+            timestamp: None,
+        });
+        let written = match range.with_rules(vec![Rule::OnlyIf(Box::new(conditions))]) {
+            Command::Write(write) => backend.write(write).await,
+            Command::Extension(extension) => backend.write_extension(extension).await,
+        };
+        let Err(error) = written else {
+            return Ok(true);
+        };
+        let newer = read_head().await?;
+        if newer == head {
+            return Err(error);
+        }
+        head = newer;
+    }
+    Ok(false)
 }

@@ -1,6 +1,6 @@
 //! Responds to a message: finds the method of each call, runs it behind the layers, and confines a panic to its call.
 
-use super::{Endpoint, chains, layer::Next, log, relay};
+use super::{Endpoint, chains, layer::Next, log, relay, wallets};
 #[cfg(feature = "server")]
 use crate::context::work::aside;
 use crate::{
@@ -151,6 +151,15 @@ impl Endpoint {
         #[cfg(feature = "server")]
         if let Some(chain) = &context.named {
             chain.count_request();
+        }
+        if context.has_lost_height() {
+            Box::pin(wallets::restore_height(
+                context,
+                method,
+                request.params,
+                caller,
+            ))
+            .await;
         }
         #[cfg(feature = "server")]
         let begun = context.node.host.uptime();

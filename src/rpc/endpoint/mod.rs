@@ -24,6 +24,7 @@ pub(crate) mod registry;
 pub(crate) mod relay;
 mod rpc_fault;
 pub(crate) mod urls;
+mod wallets;
 
 use crate::{
     context::{Context, caller::Caller, node::Node},

@@ -209,6 +209,7 @@ pub(crate) async fn serve_where(
     if let Some(memory) = memory {
         memory.attach(context);
     }
+    context.remember_heights();
     keeper::start(&context.node.contracts, &context.node.host);
     if context.printer.prints_separately() {
         let events = context.events.subscribe();

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { JsonRpcProvider, Wallet } from 'ethers';
+import { JsonRpcProvider, Wallet, toQuantity } from 'ethers';
 import { startGateway } from '../../clients/lib/serve.mjs';
 import { shellOf } from '../guides/reader.mjs';
 import { clientOf, startNode, temporary } from '../node.mjs';
@@ -31,11 +31,11 @@ async function start(t, flags) {
     mined: (hash) => chain.node.until(new RegExp(`Transaction: ${hash}`, 'g')),
     /** Returns the URL of a node, counted from 0. */
     urlOf: (index) => shell.url.replace(/\d+$/, (port) => Number(port) + index),
-    async restart(signal, whileDown) {
+    async restart(signal, whileDown, nextFlags = flags) {
       chain.node.child.kill(signal);
       await chain.node.ended;
       whileDown?.();
-      chain.node = await shell.serve(flags);
+      chain.node = await shell.serve(nextFlags);
     },
   };
   return chain;
@@ -84,6 +84,94 @@ for (const mode of ['--nodes 1', '--state chain.json', '--fork-url']) {
     assert.ok(timestamp - Date.now() / 1000 < 10);
   });
 }
+
+test('only a sender who asks for a lost block makes the node mine', async (t) => {
+  const { call, head, url, node } = await start(t, ['--keep-wallets', '--anonymous', 'read']);
+  await call('anvil_mine', 20);
+  const falls = [
+    ['anvil_rollback', () => 10, 'eth_getBalance', (block) => [wallet.address, block]],
+    ['debug_setHead', () => 5, 'eth_getBlockByNumber', (block) => [block, false]],
+    ['evm_revert', (id) => id, 'eth_getLogs', (block) => [{ fromBlock: block }]],
+  ];
+  for (const [fall, argumentOf, read, paramsOf] of falls) {
+    const snapshot = await call('evm_snapshot');
+    await call('anvil_mine', 3);
+    const highest = await head();
+    await call(fall, argumentOf(snapshot));
+    const lowered = await head();
+
+    const params = paramsOf(toQuantity(highest));
+    const body = JSON.stringify({ jsonrpc: '2.0', id: 1, method: read, params });
+    // A proxy's header makes this client a stranger.
+    await fetch(url, { method: 'POST', headers: { 'X-Forwarded-For': '192.0.2.1' }, body });
+    assert.equal(await call('eth_getBlockByNumber', toQuantity(highest + 1), false), null);
+    assert.ok(lowered < highest);
+    assert.equal(await head(), lowered);
+
+    assert.notEqual(await call(read, ...params), null);
+    assert.equal(await head(), highest + 1);
+    await node.until(new RegExp(`mined up to block ${highest + 1}, because`, 'g'));
+  }
+});
+
+test('concurrent resets add one block each, and no transaction comes below them', async (t) => {
+  const { call, head, urlOf } = await start(t, ['--keep-wallets']);
+  const [second, third] = [1, 2].map((index) => clientOf(urlOf(index)));
+  await call('anvil_mine', 130);
+  for (let round = 0; round < 15; round++) {
+    await Promise.all([call('anvil_reset'), second.call('anvil_reset')]);
+  }
+  assert.equal(await head(), 160);
+
+  const payment = { to: wallet.address, gas: '0x5208' };
+  for (let round = 0; round < 10; round++) {
+    const [, receipt] = await Promise.all([
+      call('anvil_reset'),
+      third.call('eth_sendTransactionSync', payment, 500).catch(() => null),
+    ]);
+    assert.ok(receipt === null || Number(receipt.blockNumber) > 160, receipt?.blockNumber);
+  }
+});
+
+test('a stored chain continues above another project, but not above itself', async (t) => {
+  const { call, head, restart } = await start(t, ['--keep-wallets', '--data-dir', 'first']);
+  await call('anvil_mine', 5);
+  await restart('SIGINT');
+  assert.equal(await head(), 5);
+
+  await restart('SIGINT', undefined, ['--keep-wallets']);
+  await call('anvil_mine', 100);
+  await restart('SIGINT');
+  assert.equal(await head(), 107);
+});
+
+test("a fork continues above its own network's forks, and no other's", async (t) => {
+  const networks = [];
+  for (const [id, height] of [
+    ['8001', 5000],
+    ['8002', 40],
+  ]) {
+    networks.push(await startNode(t, ['--nodes', '1', '--chain-id', id]));
+    await networks.at(-1).call('anvil_mine', height);
+  }
+  const [high, low] = networks.map(({ url }) => url);
+  const flagsOf = (url) => ['--keep-wallets', '--chain-id', '31337', '--fork-url', url];
+  const chain = await start(t, flagsOf(high));
+  await chain.call('anvil_mine', 10);
+
+  await chain.restart('SIGKILL', undefined, flagsOf(low));
+  assert.equal(await chain.head(), 40);
+  assert.match(chain.node.output, /stays at its network's block 40.*remember block 5010/);
+  assert.equal(await chain.call('eth_getBlockByNumber', toQuantity(5010), false), null);
+
+  for (const [jsonRpcUrl, expected] of [
+    [high, 5011],
+    [low, 41],
+  ]) {
+    await chain.call('anvil_reset', { forking: { jsonRpcUrl } });
+    assert.equal(await chain.head(), expected);
+  }
+});
 
 test('a listener of ethers 6 hears the next chain', { timeout: 60_000 }, async (t) => {
   const { call, restart, url, node } = await start(t, ['--keep-wallets']);

@@ -1,4 +1,4 @@
-//! Continues a new chain above the one that its port has served before (`--keep-wallets`).
+//! Continues a chain above the one that its port has served before (`--keep-wallets`).
 
 use crate::{
     node::{NodeError, assemble::Member, dir::user_state_dir, nodes::Shared},
@@ -30,14 +30,14 @@ pub(super) async fn resume(
     let memory = ClientMemory::open(&dir, &format!("{port}-{chain_id}"))
         .map_err(NodeError::io("write", dir))?;
 
-    if !continues {
-        memory
-            .continue_chain(member.backend())
-            .await
-            .map_err(|error| NodeError::Start {
-                member: row.name.clone(),
-                source: Box::new(error),
-            })?;
-    }
+    let continued = if continues {
+        memory.resume_chain(member.backend()).await
+    } else {
+        memory.continue_chain(member.backend()).await
+    };
+    continued.map_err(|error| NodeError::Start {
+        member: row.name.clone(),
+        source: Box::new(error),
+    })?;
     Ok(Some(Arc::new(memory)))
 }

@@ -1,14 +1,15 @@
 //! Plans cheats, and the entries of a reset.
 
-use super::{Decision, Leader, Proposal, Refusal, Task, single::Planned};
+use super::{Decision, Leader, Proposal, Refusal, Task, single::Planned, task_for};
 use crate::producer::older;
 use praline_chain::{
     Chain,
-    command::{Answer, Body, Cheat, Outcome},
+    command::{Answer, Body, Cheat, Outcome, Write},
+    memo::part_of,
     state::StateRead as _,
 };
 use praline_types::RequestId;
-use std::collections::VecDeque;
+use std::{collections::VecDeque, sync::Arc};
 
 pub(super) fn cheat(leader: &mut Leader<'_>, cheat: &Cheat) -> Planned {
     let Leader { chain, node, .. } = *leader;
@@ -52,12 +53,15 @@ fn restarts_interval(chain: &Chain, cheat: &Cheat) -> bool {
 }
 
 /// Resets the chain. That entry must have the same effect on all members and in all versions, so it
-/// restores the first settings. Further entries apply the cluster's settings, and the clock of
-/// `--timestamp`.
+/// restores the first settings. Further entries apply the cluster's settings and the clock of
+/// `--timestamp`, and mine above the earlier head for `--keep-wallets`.
 pub(super) struct Reset {
     request: RequestId,
     /// The cheats that are still to be proposed; `None` before the first entry.
     cheats: Option<VecDeque<Cheat>>,
+    /// The number of the earlier head, until the blocks above it are begun.
+    height: Option<u64>,
+    blocks: Option<Box<dyn Task>>,
 }
 
 impl Reset {
@@ -65,11 +69,18 @@ impl Reset {
         Self {
             request,
             cheats: None,
+            height: None,
+            blocks: None,
         }
     }
 
     fn first_entry(&mut self, leader: &mut Leader<'_>) -> Result<Proposal, Refusal> {
-        let mut cheats = older::known_cheats(leader, leader.node.shared.policy.after_reset())?;
+        let mut cheats = VecDeque::new();
+        for cheat in leader.node.shared.policy.after_reset() {
+            if older::knows_write(leader, Write::Cheat(cheat.clone()))? {
+                cheats.push_back(cheat);
+            }
+        }
         let spec = leader.chain.configured_spec();
         if spec.dev.clock_from_genesis {
             cheats.push_back(Cheat::SetTime {
@@ -82,21 +93,55 @@ impl Reset {
         let proposal = if leader.chain.sessions().get(&self.request).is_some() {
             after_reset(leader.chain, cheats.pop_front())
         } else {
+            if leader.keeps_wallets() && older::knows_write(leader, empty_blocks(1))? {
+                self.height = Some(leader.chain.head().header.number);
+            }
             cheat(leader, &Cheat::Reset)?.0
         };
         self.cheats = Some(cheats);
         Ok(proposal)
     }
+
+    /// Returns the next entry of the blocks above the earlier head.
+    fn next_blocks(&mut self, leader: &mut Leader<'_>) -> Result<Option<Proposal>, Refusal> {
+        let head = leader.chain.head().header.number;
+        if let Some(distance) = self.height.take().and_then(|it| it.checked_sub(head)) {
+            let id = part_of(self.request, 0);
+            self.blocks = Some(task_for(
+                id,
+                id,
+                Arc::new(empty_blocks(distance + 1).into()),
+            ));
+        }
+        match self.blocks.as_mut().map(|blocks| blocks.next(leader)) {
+            Some(Ok(Decision::Propose(proposal))) => return Ok(Some(proposal)),
+            Some(Err(need @ Refusal::NotYet(_))) => return Err(need),
+            // The reset has happened, even if there is no room for the blocks.
+            _ => self.blocks = None,
+        }
+        Ok(None)
+    }
+
+    fn is_complete(&self) -> bool {
+        let has_cheats = self.cheats.as_ref().is_none_or(|it| !it.is_empty());
+        !has_cheats && self.height.is_none() && self.blocks.is_none()
+    }
 }
 
 impl Task for Reset {
     fn next(&mut self, leader: &mut Leader<'_>) -> Result<Decision, Refusal> {
-        let mut proposal = match &mut self.cheats {
+        if self.is_complete() {
+            return Ok(Decision::Done);
+        }
+        let mut proposal = match self.cheats.as_mut().map(VecDeque::pop_front) {
             None => self.first_entry(leader)?,
-            Some(cheats) if cheats.is_empty() => return Ok(Decision::Done),
-            Some(cheats) => after_reset(leader.chain, cheats.pop_front()),
+            Some(cheat @ Some(_)) => after_reset(leader.chain, cheat),
+            Some(None) => match self.next_blocks(leader)? {
+                Some(blocks) => return Ok(Decision::Propose(blocks)),
+                None => Proposal::empty(),
+            },
         };
-        let complete = self.cheats.as_ref().is_some_and(VecDeque::is_empty);
+        let complete = self.is_complete();
         let is_alone = complete && proposal.body == Body::Cheat(Cheat::Reset);
         proposal.answers.push(Answer {
             request: self.request,
@@ -104,6 +149,15 @@ impl Task for Reset {
             complete,
         });
         Ok(Decision::Propose(proposal))
+    }
+}
+
+/// Returns the write for blocks that share a second, so that the clock stays.
+fn empty_blocks(count: u64) -> Write {
+    Write::MineRange {
+        count,
+        interval_seconds: Some(0),
+        timestamp: None,
     }
 }
 

@@ -3,6 +3,7 @@
 //! Each change is written at once but not synced. That survives `kill -9`, and a crash of the
 //! machine ends the open pages as well.
 
+use super::heights::Heights;
 use crate::{
     context::{
         Context,
@@ -13,8 +14,7 @@ use crate::{
 use parking_lot::Mutex;
 use praline_replica::api::{Backend, WriteError};
 use std::{
-    fs::{self, File},
-    io::{self, Seek as _, Write as _},
+    fs, io,
     path::{Path, PathBuf},
     sync::{Arc, Once},
     time::Duration,
@@ -26,13 +26,11 @@ const FILTERS_MAX: usize = 64;
 const FILTER_BYTES_MAX: usize = 4096;
 /// The time without a change after which the files of other ports are removed.
 const FILE_AGE_MAX: Duration = Duration::from_hours(90 * 24);
-/// A higher number is not stored, so that a test of the last blocks cannot spoil later chains.
-const BLOCK_MAX: u64 = 1 << 48;
 
 /// What the clients of one URL may remember.
 #[derive(Debug)]
 pub struct ClientMemory {
-    highest: Mutex<(Option<u64>, File)>,
+    heights: Arc<Heights>,
     filters: Mutex<Vec<(String, FilterKind)>>,
     filters_path: PathBuf,
 }
@@ -40,11 +38,6 @@ pub struct ClientMemory {
 impl ClientMemory {
     /// Reads the files with this name in `dir`. Missing or damaged ones count as empty.
     pub fn open(dir: &Path, name: &str) -> io::Result<Self> {
-        let block_path = dir.join(format!("{name}.block"));
-        let highest = fs::read_to_string(&block_path)
-            .ok()
-            .and_then(|text| text.trim().parse().ok());
-
         let filters_path = dir.join(format!("{name}.filters"));
         let stored: Vec<(String, wire::Kind)> =
             serde_json::from_slice(&fs::read(&filters_path).unwrap_or_default())
@@ -66,13 +59,8 @@ impl ClientMemory {
             }
         }
 
-        let file = File::options()
-            .write(true)
-            .create(true)
-            .truncate(highest.is_none())
-            .open(block_path)?;
         Ok(Self {
-            highest: Mutex::new((highest, file)),
+            heights: Arc::new(Heights::open(dir, name)?),
             filters: Mutex::new(filters),
             filters_path,
         })
@@ -80,10 +68,17 @@ impl ClientMemory {
 
     /// Brings a new chain above the highest block of the earlier ones.
     pub async fn continue_chain(&self, backend: &dyn Backend) -> Result<(), WriteError> {
-        match self.highest_block() {
-            Some(number) => super::mine_above(backend, number).await,
-            None => Ok(()),
+        super::continue_above(backend, &self.heights.highest()).await
+    }
+
+    /// Does the same for a stored chain, unless it is the one that has reached that block.
+    pub async fn resume_chain(&self, backend: &dyn Backend) -> Result<(), WriteError> {
+        let highest = self.heights.highest();
+        let chain = backend.local();
+        if highest.for_chain(&chain) == Some(chain.head().header.number) {
+            return Ok(());
         }
+        super::continue_above(backend, &highest).await
     }
 
     #[cfg_attr(
@@ -99,35 +94,15 @@ impl ClientMemory {
             }
         }
 
-        let memory = Arc::clone(context.node.wallets.memory.get_or_init(|| Arc::clone(self)));
-        let backend = Arc::downgrade(&context.backend);
-        let note_head = move || {
-            if let Some(backend) = backend.upgrade() {
-                memory.note_block(backend.local().head().header.number);
-            }
-        };
-        note_head();
-        context.backend.after_each_event(Box::new(note_head));
+        context.node.wallets.memory.get_or_init(|| Arc::clone(self));
     }
 
     pub(crate) fn filters(&self) -> Vec<(String, FilterKind)> {
         self.filters.lock().clone()
     }
 
-    pub(super) fn highest_block(&self) -> Option<u64> {
-        self.highest.lock().0
-    }
-
-    fn note_block(&self, number: u64) {
-        let (highest, file) = &mut *self.highest.lock();
-        if Some(number) > *highest && number <= BLOCK_MAX {
-            *highest = Some(number);
-            // The text never gets shorter, so one write replaces it.
-            warn_of_failure(
-                file.rewind()
-                    .and_then(|()| file.write_all(format!("{number}\n").as_bytes())),
-            );
-        }
+    pub(super) fn heights(&self) -> Arc<Heights> {
+        Arc::clone(&self.heights)
     }
 
     pub(super) fn add_filter(&self, id: &str, kind: FilterKind) {
@@ -155,7 +130,7 @@ impl ClientMemory {
     }
 }
 
-fn warn_of_failure(written: io::Result<()>) {
+pub(super) fn warn_of_failure(written: io::Result<()>) {
     static SAID: Once = Once::new();
     if let Err(error) = written {
         SAID.call_once(|| tracing::warn!("`--keep-wallets` cannot save its state: {error}"));

@@ -173,10 +173,12 @@ impl Argument for ResetOptions {
 /// Reverts to the genesis block, or creates a new fork.
 async fn reset(call: Call, options: Option<ResetOptions>) -> RpcResult {
     let options = options.unwrap_or_default();
-    let highest = (call.keeps_wallets() && !options.is_dry).then(|| call.highest_block());
+    let is_dry = options.is_dry;
+    let highest = call.highest_blocks();
     let result = replace_chain(call.clone(), options).await?;
-    if let Some(number) = highest {
-        crate::context::wallets::mine_above(&*call.backend, number).await?;
+    // The leader has done this for a plain reset, unless a revert had lowered the head before.
+    if !is_dry && let Some(highest) = highest {
+        crate::context::wallets::continue_above(&*call.backend, &highest).await?;
     }
     Ok(result)
 }
