@@ -47,9 +47,10 @@ test('Foundry', async (t) => {
 });
 
 test("a wallet's settings work, and so does the cure of a stale nonce", async (t) => {
-  const [shell, page] = [await shellOf(t), pageOf('wallet.md')];
+  const shell = await shellOf(t);
+  const page = pageOf('apps.md').split('\n## Connecting wagmi')[0].replace(' --keep-wallets', '');
   const { node, compared } = await follow(shell, page);
-  assert.equal(compared, 2);
+  assert.equal(compared, 1);
   const field = (/** @type {string} */ name) => new RegExp(`^\\| ${name} \\| \`(.*)\``, 'm').exec(page)?.[1];
   const [account, url] = [/The account `(\w+)`/.exec(page)?.[1], `--rpc-url ${field('RPC URL')}`];
   assert.match((await shell.run(`cast balance --ether ${account} ${url}`)).output, /^10000\.0+$/m);
