@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { cpSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -99,17 +99,26 @@ test('without the flag, the page keeps its old value, and the terminal names the
   assert.equal(node.output.match(/--keep-wallets/g).length, 1);
 });
 
-test('Multicall3 is copied from a network', async (t) => {
+test('Multicall3 is copied from a network, and wagmi uses it', async (t) => {
   const { call, url } = await startNode(t, ['--nodes', '1']);
   await call(
     'anvil_setCode',
     '0xcA11bde05977b3631167028862bE2a173976CA11',
     await call('eth_call', { data: multicall3Bytecode }),
   );
-  assert.equal(
-    (await followGuide(t, import.meta.dirname, ['Multicall3'], { MAINNET: url })).compared,
-    1,
-  );
+  const sections = ['Connecting wagmi', 'Multicall3'];
+  const { shell, compared } = await followGuide(t, import.meta.dirname, sections, { MAINNET: url });
+  assert.equal(compared, 1);
+
+  const config = readFileSync(join(shell.cwd, 'wagmi.mjs'), 'utf8')
+    .replace(/import \{ foundry \}.*/, "import { chain } from './chain.mjs';")
+    .replaceAll('foundry', 'chain');
+  const reads = `import { multicall } from '@wagmi/core'; import { parseAbi } from 'viem';
+    const abi = parseAbi(['function getChainId() view returns (uint256)']);
+    const read = { ...chain.contracts.multicall3, abi, functionName: 'getChainId' };
+    console.log(String(await multicall(config, { contracts: [read, read], allowFailure: false })));`;
+  writeFileSync(join(shell.cwd, 'reads.mjs'), config + reads);
+  assert.match((await shell.run('node reads.mjs')).output, /^31337,31337$/m);
 });
 
 test("the workflow's commands give each Playwright test its own chain", async (t) => {
