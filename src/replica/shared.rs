@@ -53,7 +53,7 @@ pub(super) const PATIENCE_MS: u64 = 1_000;
 pub(super) enum Next {
     /// The result of an entry with blocks.
     Mined(AdvancedChain),
-    /// The result of a part of a dump.
+    /// The result of a part of a dump, or of a batch of cheats.
     Loaded(Box<praline_chain::Applied>),
 }
 

@@ -3,13 +3,13 @@
 //! *Invariant.* A member takes a sibling's trie, with its hashes, only after it has executed the entry itself and found
 //! all values equal. So a difference between members shows as it does between processes.
 
-use crate::shared::{Built, Next};
+use crate::shared::Built;
 use alloy::primitives::B256;
 use parking_lot::{Mutex, RwLock};
 use praline_chain::{
     Chain,
     archive::{Archive, SharedRows},
-    command::Entry,
+    command::{Body, Entry},
     state::State,
 };
 use praline_types::{MemberId, Payload};
@@ -77,7 +77,7 @@ impl Siblings {
         let work = Work {
             payload: built.payload.clone(),
             digest: built.digest,
-            load: matches!(built.next, Some(Next::Loaded(_))).then(|| built.entry.clone()),
+            load: matches!(built.entry.body, Body::Load(_)).then(|| built.entry.clone()),
             states: Arc::new(
                 built
                     .blocks

@@ -4,7 +4,7 @@ use crate::shared::Next;
 use alloy::primitives::B256;
 use praline_chain::{
     ApplyError, BuiltBlock, Chain,
-    command::{Body, Envelope},
+    command::{Body, Envelope, Extension},
     history::History,
 };
 use praline_types::{LogPosition, Term};
@@ -55,8 +55,11 @@ impl Tip {
             let applied = self.chain.apply_envelope(envelope, digest, at, history)?;
             self.chain = applied.chain.clone();
             self.lacks_positions |= entry.body.keeps_position();
-            let is_load = matches!(entry.body, Body::Load(_)) && !self.lacks_positions;
-            return Ok(is_load.then(|| Next::Loaded(Box::new(applied))));
+            // These entries are long, and applying them changes nothing but the chain.
+            let is_reused = matches!(entry.body, Body::Load(_))
+                || matches!(envelope.extension, Some(Extension::AccountCheats(_)));
+            let is_usable = is_reused && !self.lacks_positions;
+            return Ok(is_usable.then(|| Next::Loaded(Box::new(applied))));
         }
         let next = self.chain.advance(entry, built, digest)?;
         if let Some((chain, _)) = &next {
