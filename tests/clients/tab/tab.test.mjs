@@ -50,7 +50,7 @@ test('a tab names itself and its role, and shows what another tab has pushed', a
     assert.deepEqual(own, tabs.map((_, other) => other === slot));
     titles.push(await tab.evaluate(() => document.title));
   }
-  assert.deepEqual(titles.map((title) => title.split(' ')[0]), ['tab1', 'tab2', 'tab3']);
+  assert.deepEqual(titles.map((title) => title.split(' ')[0]), ['tab0', 'tab1', 'tab2']);
   assert.equal(titles.filter((title) => title.includes('leader')).length, 1);
 });
 
