@@ -20,8 +20,9 @@ pub(super) fn split_hardfork(words: &mut Vec<OsString>, warnings: &mut Vec<Strin
     };
     let typed = typed.to_lowercase();
     let (prefix, name) = match typed.split_once(':') {
-        Some((prefix, name)) => (Some(prefix), name),
-        None => (None, typed.as_str()),
+        // Anything else may be a URL with a key, which the error can only hide while it is whole.
+        Some((prefix, name)) if prefix.parse::<FamilyName>().is_ok() => (Some(prefix), name),
+        _ => (None, typed.as_str()),
     };
     let evm = OP_UPGRADES
         .iter()
