@@ -430,8 +430,8 @@ impl Committer {
         let number = refusals.proposed();
         self.in_flight.push(Box::pin(async move {
             let mut result = committed.await.map(|_| ());
-            // If the leadership was lost and won again meanwhile, all nodes skip the entry. Then the tip is wrong, and
-            // the request must be sent again.
+            // If the leadership was lost and won again meanwhile, all nodes skip the entry. Then
+            // the tip is wrong, and the request must be sent again.
             if let Some((request, complete)) = first
                 && result.is_ok()
                 && !is_applied(&shared.head(), &request, complete)
@@ -462,8 +462,8 @@ fn in_flight_max(body: &Body) -> usize {
     }
 }
 
-/// Returns whether the chain has applied the entry for `request`. A request of several entries has a session from the
-/// first one on, so the last entry requires a complete session.
+/// Returns whether the chain has applied the entry for `request`. A request of several entries has
+/// a session from the first one on, so the last entry requires a complete session.
 fn is_applied(chain: &Chain, request: &RequestId, complete: bool) -> bool {
     let session = chain.sessions().get(request);
     session.is_some_and(|session| session.complete || !complete)

@@ -28,7 +28,8 @@ impl Lead {
             return;
         }
         let Self { number, seconds } = Self::of(leader);
-        // A block gains a second at most. More comes from a clock that was set back, or from imported blocks.
+        // A block gains a second at most. More comes from a clock that was set back, or from
+        // imported blocks.
         let reachable = (number - self.number).saturating_add(self.seconds);
         if (FAR_AHEAD..=reachable).contains(&seconds) {
             WARNED.call_once(|| {

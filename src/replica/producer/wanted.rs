@@ -6,7 +6,8 @@ use parking_lot::Mutex;
 use praline_chain::facts::FactKey;
 use std::sync::Arc;
 
-/// The number of lists that may wait. Newer ones replace older ones, whose facts are requested with a later block.
+/// The number of lists that may wait. Newer ones replace older ones, whose facts are requested with
+/// a later block.
 const LISTS_MAX: usize = 1024;
 
 /// A list for each transaction, so that a value that cannot be read holds up no other one.

@@ -14,9 +14,10 @@ impl Call {
     /// Sends a transaction. If that is refused, no earlier attempt of the gateway can send it.
     pub(crate) async fn send_or_refuse_for_good(&self, write: Write) -> Result<Outcome, RpcError> {
         let attempt = self.caller.attempt.as_ref();
-        let (Some(key), true) = (&self.key, attempt.is_some_and(|attempt| attempt.is_repeat))
-        else {
-            return self.send(write).await;
+        let is_repeat = attempt.is_some_and(|attempt| attempt.is_repeat);
+        let key = match &self.key {
+            Some(key) if is_repeat => key,
+            _ => return self.send(write).await,
         };
 
         let id = key.id_of_next_transaction();

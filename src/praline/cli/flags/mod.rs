@@ -214,7 +214,8 @@ pub(super) struct RunFlags {
         help_heading = "Cluster"
     )]
     pub(super) port: Option<u16>,
-    /// Also serve one URL that survives the loss of any node. It uses this port, or a free one for 0 [default without a port: 8600]
+    /// Also serve one URL that survives the loss of any node. It uses this port, or a free
+    /// one for 0 [default without a port: 8600]
     #[arg(long, value_name = "PORT", env = "PRALINE_GATEWAY", help_heading = "Cluster",
           num_args = 0..=1, default_missing_value = "8600")]
     pub(super) gateway: Option<u16>,

@@ -20,8 +20,8 @@ use praline_types::{
 use std::{pin::pin, sync::Arc, time::Duration};
 use tokio::sync::OwnedSemaphorePermit;
 
-/// The maximum age of a majority's acknowledgement. Without it, an isolated leader could accept writes that take effect
-/// long after they were refused.
+/// The maximum age of a majority's acknowledgement. Without it, an isolated leader could accept
+/// writes that take effect long after they were refused.
 const QUORUM_AGE: Duration = Duration::from_millis(20);
 /// The timeout of a majority's acknowledgement.
 pub(super) const QUORUM_TIMEOUT: Duration = Duration::from_secs(1);

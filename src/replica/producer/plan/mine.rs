@@ -18,11 +18,13 @@ use praline_types::{
     task::block_in_place_if,
 };
 
-/// The number of blocks in an entry. More blocks take several entries, which bounds the size of frames.
+/// The number of blocks in an entry. More blocks take several entries, which bounds the size of
+/// frames.
 pub(in crate::producer) const BLOCKS_PER_ENTRY_MAX: u64 = 64;
 /// The number of a request's entries that may be in flight. Reads wait for all of them.
 const ENTRIES_MAX: usize = 3;
-/// The time after which an entry gets no more blocks. All nodes execute them while their reads wait.
+/// The time after which an entry gets no more blocks. All nodes execute them while their reads
+/// wait.
 const CHUNK_MS: u64 = 8;
 /// The time after which a long request yields to other writes.
 const SLICE_MS: u64 = 500;
@@ -66,8 +68,8 @@ impl MiningPlan {
         }
     }
 
-    /// Returns the next block's timestamp, and whether a client chose it. With an interval, each timestamp is that much
-    /// later than its parent's, also for the first block, as in anvil.
+    /// Returns the next block's timestamp, and whether a client chose it. With an interval, each
+    /// timestamp is that much later than its parent's, also for the first block, as in anvil.
     fn timestamp(&self, chain: &Chain, now_ms: u64, first: bool) -> Result<(u64, bool), Rejection> {
         if first && let Some(timestamp) = self.timestamp {
             chain.check_room(1)?;
@@ -369,7 +371,8 @@ fn attempt_block(
     }
 }
 
-/// Returns the rejection of a write whose block fails outside its transactions, as in a system call.
+/// Returns the rejection of a write whose block fails outside its transactions, as in a system
+/// call.
 pub(super) fn unbuildable(chain: &Chain, error: &ExecutionError) -> Rejection {
     let number = chain.head().header.number.saturating_add(1);
     Rejection::InvalidValue(format!("block {number} cannot be built: {error}"))
@@ -387,7 +390,8 @@ pub(super) fn limit_of(node: &Node, built: &BuiltBlock, hash: &B256) -> Option<S
     exceeding.find_map(|(left_out, reason)| (left_out == hash).then(|| reason.clone()))
 }
 
-/// Logs the transactions that a limit drops, because the sender of a pooled one has its response already.
+/// Logs the transactions that a limit drops, because the sender of a pooled one has its response
+/// already.
 pub(super) fn warn_of_stopped(node: &Node, built: &BuiltBlock) {
     for hash in &built.evicted {
         if let Some(reason) = limit_of(node, built, hash) {

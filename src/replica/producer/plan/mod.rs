@@ -30,8 +30,8 @@ pub(super) use {
     sends::Sends,
 };
 
-/// The size of the transactions in a full entry. With the largest block on top, the entry is still below
-/// [`praline_consensus::MAX_ENTRY_BYTES`].
+/// The size of the transactions in a full entry. With the largest block on top, the entry is still
+/// below [`praline_consensus::MAX_ENTRY_BYTES`].
 const BATCH_BYTES: usize = 1 << 20;
 
 /// Work that takes any number of entries. No other write comes between them.

@@ -99,8 +99,8 @@ fn new_blocks(
     block_in_place(|| node.limited(|limit| branch.build(chain, history, leader.now_ms(), limit)))
 }
 
-/// Returns the transactions of the `depth` blocks up to `last`, in their order, each with the index of the block before
-/// or after its own.
+/// Returns the transactions of the `depth` blocks up to `last`, in their order, each with the index
+/// of the block before or after its own.
 fn moved(
     last: u64,
     depth: u64,
@@ -177,7 +177,8 @@ impl Branch<'_> {
         Ok(blocks)
     }
 
-    /// Sorts the transactions by their blocks. Refuses a branch that one entry cannot hold, and blocks outside of it.
+    /// Sorts the transactions by their blocks. Refuses a branch that one entry cannot hold, and
+    /// blocks outside of it.
     fn by_block(&self) -> Result<ByBlock<'_>, Rejection> {
         let depth = self.depth;
         let limit = self.cancel.limits().reorg_blocks;
@@ -245,7 +246,8 @@ fn signed(
     Ok(signed_ones)
 }
 
-/// Completes a request with a sender and gas. If the estimate fails, the block's gas limit is used, as in anvil.
+/// Completes a request with a sender and gas. If the estimate fails, the block's gas limit is used,
+/// as in anvil.
 fn completed(
     branch: &Chain,
     request: &TransactionRequest,

@@ -117,7 +117,8 @@ impl Sends {
         self.stages = match settings.instamine {
             _ if !settings.automine || self.accepted.is_empty() => &[Stage::Pool],
             _ if is_paused => &[Stage::Try],
-            // The clients get their responses when the pool's entry is committed; the block follows.
+            // The clients get their responses when the pool's entry is committed; the block
+            // follows.
             Instamine::Strict => &[Stage::Pool, Stage::Mine],
             Instamine::Eager => &[Stage::Mine, Stage::Pool],
         };

@@ -169,7 +169,8 @@ pub(in crate::producer) fn missed_by_named(leader: &Leader<'_>) -> Option<Missed
     if !node.shared.policy.is_on_demand() || last_ms == 0 {
         return None;
     }
-    // An outage or a jump of the clock leaves a gap, as on the main chain. Pruning by age finds that, and waits.
+    // An outage or a jump of the clock leaves a gap, as on the main chain. Pruning by age finds
+    // that, and waits.
     if let Some(Window::Seconds(_)) = node.shared.kept_history().blocks
         && let Some(clock) = &node.shared.clock
     {
@@ -226,7 +227,8 @@ impl Missed {
 impl Task for Missed {
     fn next(&mut self, leader: &mut Leader<'_>) -> Result<Decision, Refusal> {
         let left = self.count - self.done;
-        // A range draws no reorgs, so it would make a seed's chain depend on when the branch is used.
+        // A range draws no reorgs, so it would make a seed's chain depend on when the branch is
+        // used.
         let has_chaos = leader.chain.chaos_urls().next().is_some();
         if self.may_add_range && left >= BUILT_BLOCKS_MAX && !has_chaos {
             let step = self.even_step(leader, left);

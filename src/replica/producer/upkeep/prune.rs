@@ -36,7 +36,8 @@ pub(super) struct OldBlocks {
     next_ms: u64,
     /// Whether the log has the warning about older members.
     has_warned: bool,
-    /// The head when this leader began to wait for a jump of time, and that moment by the monotonic clock.
+    /// The head when this leader began to wait for a jump of time, and that moment by the monotonic
+    /// clock.
     waiting: Option<(u64, u64)>,
     /// The block up to which it has waited for all jumps.
     waited: u64,
@@ -107,16 +108,15 @@ impl OldBlocks {
         (keep != KeepHistory::default() && is_new()).then_some(keep)
     }
 
-    /// Returns what is kept if an age counts from the time before a recent jump, which may be a wrong clock's.
+    /// Returns what is kept if an age counts from the time before a recent jump, which may be a
+    /// wrong clock's.
     fn before_jumps(&mut self, shared: &Shared, keep: KeepHistory, now_ms: u64) -> KeepHistory {
         let Some(Window::Seconds(window)) = keep.blocks else {
             return keep;
         };
         let chain = shared.head();
-        let (head, wait) = (
-            &chain.head().header,
-            keep.wait_seconds.unwrap_or(WAIT_SECONDS),
-        );
+        let head = &chain.head().header;
+        let wait = keep.wait_seconds.unwrap_or(WAIT_SECONDS);
         // A chain that is seldom used has too few blocks to show that the time has passed.
         if let Some((number, _)) = self
             .waiting
@@ -153,8 +153,9 @@ impl OldBlocks {
         }
         let is_known = warning.is_some() && *shared.pruning_warning.lock() == warning;
         if !is_known {
-            let warning =
-                warning.filter(|_| due_pruning(shared, keep) != due_pruning(shared, held));
+            if warning.is_some() && due_pruning(shared, keep) == due_pruning(shared, held) {
+                warning = None;
+            }
             if let Some(warning) = &warning {
                 tracing::warn!("{warning}");
             }
