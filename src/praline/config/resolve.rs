@@ -34,15 +34,7 @@ pub(super) fn resolve(
     if file.member.is_empty() {
         file.member = builtin_members()?;
     }
-    let relay = file
-        .peers
-        .relay
-        .as_deref()
-        .unwrap_or(members::RELAY_ADDRESS);
-    if praline_types::split_address(relay).is_none() {
-        let problem = Problem::Address(relay.to_owned());
-        return Err(origins.invalid(Key::of("peers", "relay"), problem));
-    }
+    let relay = relay_address(file.peers.relay.as_deref(), &origins)?;
     let sections = std::mem::take(&mut file.member);
     let members = members::resolve(sections, dir, relay, &origins)?;
     let founders = founders(file.cluster.founders.as_deref(), &members, &origins)?;
@@ -103,6 +95,20 @@ pub(super) fn resolve(
         keeps_real_clock: false,
         gateway: None,
     })
+}
+
+/// Returns the address of the relay, which is `configured` or else the default.
+fn relay_address<'a>(
+    configured: Option<&'a str>,
+    origins: &Provenance<'_>,
+) -> Result<&'a str, ConfigError> {
+    let relay = configured.unwrap_or(members::RELAY_ADDRESS);
+    if praline_types::split_address(relay).is_none() {
+        let problem = Problem::Address(relay.to_owned());
+        return Err(origins.invalid(Key::of("peers", "relay"), problem));
+    }
+
+    Ok(relay)
 }
 
 /// Returns the base fee, unless it is only the default that every generated config repeats. `--base-fee` sets both keys.
