@@ -24,7 +24,8 @@ MEMBERS |= {"simulator": "simulator", "praline": "praline"}
 ARGUMENTS = {"RT": "praline_net::Tokio"}
 
 crates = {}
-# What earlier releases have frozen. A hidden item is recorded only if its whole path is among these.
+# What earlier releases have frozen. A hidden item is recorded only if its whole path is among
+# these.
 RECORDED = read_record(HERE)
 # The items that have at least one path on which nothing is hidden.
 documented = set()

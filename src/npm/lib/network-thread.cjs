@@ -1,5 +1,5 @@
-// Runs the jobs of `network.cjs` in a worker thread. A job emits events, of which `end` is the last,
-// and returns the commands that it takes.
+// Runs the jobs of `network.cjs` in a worker thread. A job emits events, of which `end` is the
+// last, and returns the commands that it takes.
 
 'use strict';
 

@@ -116,7 +116,8 @@ function post(url, body) {
 
 /**
  * Returns whether this thread can open a socket itself. A mock may be older than this module, so
- * Node's own functions are known by a part of their code. If that code changes, the thread takes over.
+ * Node's own functions are known by a part of their code. If that code changes, the thread takes
+ * over.
  */
 function isNetworkUntouched() {
   const has = (/** @type {Function} */ owner, /** @type {string} */ code) =>

@@ -44,7 +44,8 @@ before_stop: list[Callable[["Node"], None]] = []
 class Node:
     """A process that serves `url`, and `ipc` if that is not `None`."""
 
-    # The number of requests that may have changed one of its chains, not counting those to branches.
+    # The number of requests that may have changed one of its chains, not counting those to
+    # branches.
     writes = 0
 
     def __init__(self, given: Mapping[str, Any], inherited: Collection[str] | None = None) -> None:

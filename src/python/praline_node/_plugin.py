@@ -72,7 +72,8 @@ def _praline_provider(praline_options: dict[str, Any]) -> Iterator[PralineProvid
 
 @pytest.fixture(autouse=True)
 def _praline_isolation() -> Iterator[_isolation.TestChain]:
-    # Any test may reach the chain, through `getfixturevalue` or through a contract of a wider fixture.
+    # Any test may reach the chain, through `getfixturevalue` or through a contract of a wider
+    # fixture.
     outer, test = _isolation.current, _isolation.TestChain()
     _isolation.current = test
     yield test

@@ -42,7 +42,8 @@ for (const version of [2, 3]) {
   });
 }
 
-// Nothing mines this transaction, so the node answers only when the request's time limit has passed.
+// Nothing mines this transaction, so the node answers only when the request's time limit has
+// passed.
 const SLOW_REQUEST = `await provider.send('evm_setAutomine', [false]);
   const { Wallet } = require('ethers');
   const wallet = new Wallet('0xac0974bec39a17e36ba4a6b4d238ff944bacb478cbed5efcae784d7bf4f2ff80');

@@ -1,5 +1,5 @@
-// The counterpart of `suite.cjs` for vitest's fixture. A test's own client needs the network, so the
-// things in REPLACED are replaced while the fixture starts and ends.
+// The counterpart of `suite.cjs` for vitest's fixture. A test's own client needs the network, so
+// the things in REPLACED are replaced while the fixture starts and ends.
 
 import { createRequire } from 'node:module';
 import { branchFixture } from 'praline-node/vitest';

@@ -67,7 +67,8 @@ class HardhatChain extends EventEmitter {
 
   /** @param {{method: string, params?: any}} request */
   async request({ method, params = [] }) {
-    // Hardhat 2 asks one of these before it sets its exit code, so they must not wait for a test's request.
+    // Hardhat 2 asks one of these before it sets its exit code, so they must not wait for a test's
+    // request.
     if (ANSWERS.has(method)) return ANSWERS.get(method);
     const test = currentTest();
     try {
@@ -167,7 +168,8 @@ class HardhatChain extends EventEmitter {
   /** @type {(order: import('./nodes.cjs').Order, forking?: Network) => Promise<Place>} */
   async #startNode(order, forking) {
     const node = await ownNodeFor(order).catch((error) => {
-      // The directory of a fork may lack the config's settings for a plain chain, as those of 0.9 do.
+      // The directory of a fork may lack the config's settings for a plain chain, as those of 0.9
+      // do.
       if (!forking?.enabled || !/ was made with /.test(error.message)) throw error;
       const config = configOf({ ...this.#network, forking }, this.#project.paths, 'fork');
       return ownNodeFor({ ...order, config }).catch(() => Promise.reject(error));

@@ -166,8 +166,8 @@ function watchMocha(/** @type {string} */ importer) {
 }
 
 /**
- * Runs the function of a suite, hook or test of `node:test`, and explains its failure. A test shares
- * its context with its `beforeEach` and `afterEach` hooks.
+ * Runs the function of a suite, hook or test of `node:test`, and explains its failure. A test
+ * shares its context with its `beforeEach` and `afterEach` hooks.
  * @type {(context: unknown, action: () => unknown) => unknown}
  */
 function runWatched(context, action) {

@@ -88,8 +88,8 @@ const defined = (entries) => Object.fromEntries(Object.entries(entries).filter((
  * Returns the text of a node's config. It lacks the block of a fork, so that forks of one network share a node.
  * @param {Network} network
  * @param {Paths} paths
- * @param {'parent' | 'both' | 'fork'} use a `parent` serves only branches, so its main chain must not move. With `both`, a reset
- *   can switch between a plain chain and a fork.
+ * @param {'parent' | 'both' | 'fork'} use a `parent` serves only branches, so its main chain must
+ *   not move. With `both`, a reset can switch between a plain chain and a fork.
  */
 function configOf(network, paths, use) {
   for (const [name, [isSet, instead]] of Object.entries(UNPASSED)) {
@@ -155,7 +155,8 @@ const IGNORED_BY_FORKS = {
 };
 
 /**
- * Removes the flags that the user never gave from a node's warning about a fork. Returns `undefined` if none is left.
+ * Removes the flags that the user never gave from a node's warning about a fork. Returns
+ * `undefined` if none is left.
  * @type {(line: string, flags: string[]) => string | undefined}
  */
 function withoutOwnSettings(line, flags) {

@@ -1,4 +1,5 @@
-// Opens the plugin's sockets in the thread of the tests, unless these have replaced what that needs.
+// Opens the plugin's sockets in the thread of the tests, unless these have replaced what that
+// needs.
 //
 // The detour through `network.cjs` costs a suite about 15 % more CPU time. A socket that is already
 // open keeps working under mocks and fake timers, so only the moment of opening matters.
