@@ -264,6 +264,10 @@ impl Context {
 
     /// Reads the chain. The result includes every write that was acknowledged before this call.
     pub(crate) async fn chain(&self) -> Result<Arc<Chain>, RpcError> {
-        Ok(self.backend.read().await?)
+        let chain = self.backend.read().await?;
+        if self.is_amid_reset(&chain) {
+            return Ok(Box::pin(self.chain_after_reset()).await?);
+        }
+        Ok(chain)
     }
 }

@@ -17,13 +17,20 @@ use praline_chain::{
 };
 use praline_replica::api::{Backend, ReadError, WriteError};
 use serde_json::Value;
-use std::sync::{
-    Arc, Once, OnceLock,
-    atomic::{AtomicBool, Ordering::Relaxed},
+use std::{
+    sync::{
+        Arc, Once, OnceLock,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
+    time::Duration,
 };
 
 /// The size of the parameters that are searched for a block number, in bytes.
 const PARAMS_MAX: usize = 64 << 10;
+/// The time for which a read waits for the blocks of a reset, whose node may have stopped, and the
+/// pause between two looks.
+const RESET_WAIT: Duration = Duration::from_secs(2);
+const RESET_CHECK: Duration = Duration::from_millis(5);
 
 #[derive(Debug, Default)]
 pub(crate) struct Wallets {
@@ -61,6 +68,7 @@ impl Context {
         let stored = || self.client_memory().map(ClientMemory::heights);
         let heights = &self.node.wallets.heights;
         let heights = Arc::clone(heights.get_or_init(|| stored().unwrap_or_default()));
+        heights.settle(&self.backend.local());
         let backend = Arc::downgrade(&self.backend);
         let note_head = move || {
             if let Some(backend) = backend.upgrade() {
@@ -86,6 +94,30 @@ impl Context {
             let chain = self.backend.local();
             highest.for_chain(&chain) > Some(chain.head().header.number)
         })
+    }
+
+    /// Returns whether a chain lies between a reset and the blocks that `--keep-wallets` adds to it.
+    pub(super) fn is_amid_reset(&self, chain: &Chain) -> bool {
+        let heights = self.node.wallets.heights.get();
+        heights.is_some_and(|heights| self.is_main_chain() && heights.is_amid_reset(chain))
+    }
+
+    /// Reads the chain once a reset has mined its blocks, so that no client sees the number fall.
+    pub(super) async fn chain_after_reset(&self) -> Result<Arc<Chain>, ReadError> {
+        let host = &self.node.host;
+        let end = host.uptime() + RESET_WAIT;
+        loop {
+            host.sleep(RESET_CHECK).await;
+            let chain = self.backend.read().await?;
+            if let Some(heights) = self.node.wallets.heights.get()
+                && host.uptime() >= end
+            {
+                heights.settle(&chain);
+            }
+            if !self.is_amid_reset(&chain) {
+                return Ok(chain);
+            }
+        }
     }
 
     /// Mines above the highest block if one of these numbers lies between it and the head. If that

@@ -114,6 +114,32 @@ test('only a sender who asks for a lost block makes the node mine', async (t) =>
   }
 });
 
+test('no read sees the number fall during a reset, after a revert or to a fork', async (t) => {
+  const network = await startNode(t, ['--nodes', '1']);
+  const { all, call } = await startNode(t, ['--keep-wallets', '--ephemeral'], { count: 3 });
+  const numberAt = async (node) => Number(await node.call('eth_blockNumber'));
+
+  const forking = { forking: { jsonRpcUrl: network.url } };
+  for (const options of [{}, forking]) {
+    await call('anvil_reset', options);
+    await call('anvil_mine', 50);
+    for (let round = 0; round < 6; round++) {
+      const snapshot = await call('evm_snapshot');
+      await call('anvil_mine', 5);
+      if (round % 2 === 1) await call('evm_revert', snapshot);
+      const before = await numberAt(all[0]);
+
+      let isDone = false;
+      const reset = call('anvil_reset', options).finally(() => (isDone = true));
+      const read = async (node) => {
+        do assert.ok((await numberAt(node)) >= before);
+        while (!isDone);
+      };
+      await Promise.all([reset, ...all.map(read)]);
+    }
+  }
+});
+
 test('concurrent resets add one block each, and no transaction comes below them', async (t) => {
   const { call, head, urlOf } = await start(t, ['--keep-wallets']);
   const [second, third] = [1, 2].map((index) => clientOf(urlOf(index)));

@@ -65,7 +65,8 @@ impl Task for Steps {
         if let Some(current) = &mut self.current {
             match current.next(leader)? {
                 Decision::Propose(mut proposal) => {
-                    if let ([answer], Some(_)) = (&mut *proposal.answers, &self.outcome)
+                    if self.outcome.is_some()
+                        && let [answer] = &mut *proposal.answers
                         && answer.complete
                     {
                         answer.outcome.clone_from(&self.outcome);

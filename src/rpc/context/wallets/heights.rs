@@ -9,6 +9,7 @@ use std::{
     fs::{self, File},
     io::{self, Read as _, Seek as _, Write as _},
     path::{Path, PathBuf},
+    sync::atomic::{AtomicU64, Ordering::Relaxed},
 };
 
 /// A higher number is not remembered, so that a test of the last blocks cannot spoil later chains.
@@ -26,6 +27,8 @@ pub(crate) struct Highest(BTreeMap<Network, u64>);
 #[derive(Debug, Default)]
 pub(super) struct Heights {
     highest: Mutex<Highest>,
+    /// The last reset of the newest chain for whose blocks no read has to wait any more.
+    settled_reset: AtomicU64,
     /// The files in which they outlast the process, if there are any.
     store: Option<Mutex<Store>>,
 }
@@ -90,6 +93,7 @@ impl Heights {
         store.file(None)?;
         Ok(Self {
             highest: Mutex::new(highest),
+            settled_reset: AtomicU64::default(),
             store: Some(Mutex::new(store)),
         })
     }
@@ -106,6 +110,21 @@ impl Heights {
                 warn_of_failure(store.lock().raise(network, number));
             }
         }
+        if !self.is_amid_reset(chain) {
+            self.settle(chain);
+        }
+    }
+
+    /// Returns whether a chain has been reset, and has not reached the highest block since.
+    pub(super) fn is_amid_reset(&self, chain: &Chain) -> bool {
+        chain.startup().last_reset > self.settled_reset.load(Relaxed)
+            && self.highest.lock().for_chain(chain) > Some(chain.head().header.number)
+    }
+
+    /// Lets reads see a chain at any height, until its next reset.
+    pub(super) fn settle(&self, chain: &Chain) {
+        self.settled_reset
+            .fetch_max(chain.startup().last_reset, Relaxed);
     }
 }
 
