@@ -3,7 +3,7 @@
 use crate::{
     Compiled,
     outline::{Function, Source},
-    syntax::CONSTRUCTOR,
+    syntax::{CONSTRUCTOR, has_token},
 };
 use std::{
     collections::BTreeMap,
@@ -87,9 +87,7 @@ impl<'a> Span<'a> {
     }
 
     pub(crate) fn names(&self, function: &Function) -> bool {
-        let mut words =
-            (self.text()).split(|c: char| !(c.is_alphanumeric() || c == '_' || c == '$'));
-        function.name == CONSTRUCTOR || words.any(|word| word == function.name)
+        function.name == CONSTRUCTOR || has_token(self.text(), &[&function.name])
     }
 
     /// Returns whether a span that runs after this one belongs to another statement.
@@ -97,7 +95,7 @@ impl<'a> Span<'a> {
         let between = self.bytes.end.min(next.bytes.end)..self.bytes.start.max(next.bytes.start);
         !next.is_in(self.function)
             || (self.text().ends_with('}') && self.bytes != next.bytes)
-            || (self.source.text.get(between)).is_some_and(|text| text.contains([';', '}']))
+            || (self.source.text.get(between)).is_some_and(|text| has_token(text, &[";", "}"]))
     }
 
     pub(crate) fn overlaps(&self, other: &Self) -> bool {

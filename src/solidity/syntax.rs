@@ -174,6 +174,11 @@ pub(crate) fn tokens(text: &str) -> impl Iterator<Item = Token<'_>> {
     })
 }
 
+/// Returns whether a text has one of some tokens outside of its comments and strings.
+pub(crate) fn has_token(text: &str, wanted: &[&str]) -> bool {
+    tokens(text).any(|(_, token)| wanted.contains(&token))
+}
+
 fn string_length(text: &str, quote: char) -> Option<usize> {
     let mut is_escaped = false;
     let end = text.char_indices().skip(1).find(|(_, c)| {

@@ -9,10 +9,13 @@ use super::{
     program::Target,
 };
 use crate::{
-    syntax::{CONSTRUCTOR, FALLBACK, RECEIVE},
+    syntax::{CONSTRUCTOR, FALLBACK, RECEIVE, Syntax},
     types::{NameScope, NamedTypes},
 };
-use std::collections::{HashMap, HashSet};
+use std::{
+    cell::OnceCell,
+    collections::{HashMap, HashSet},
+};
 
 /// A contract, by the index of its file and its index there.
 type Id = (usize, usize);
@@ -29,6 +32,9 @@ pub(super) struct Names<'a> {
     files: &'a [File],
     offsets: Vec<usize>,
     contracts: HashMap<&'a str, Vec<Id>>,
+    types: NamedTypes<'a>,
+    /// The libraries that `using` names, each with the file in which it applies, or `None` for all.
+    attached: OnceCell<Vec<(Id, Option<usize>)>>,
     functions: HashMap<&'a str, Vec<Declared<'a>>>,
     /// Each contract with its bases, the most derived first.
     lines: HashMap<Id, Vec<Id>>,
@@ -50,6 +56,8 @@ impl<'a> Names<'a> {
             files,
             offsets: offsets.to_vec(),
             contracts: HashMap::new(),
+            types: NamedTypes::new(files.iter().map(|file| &*file.source).collect()),
+            attached: OnceCell::new(),
             functions: HashMap::new(),
             lines: HashMap::new(),
             line: Vec::new(),
@@ -77,11 +85,10 @@ impl<'a> Names<'a> {
         namesakes.retain(|(file, _)| own.is_none_or(|own| own == *file));
         if let [compiled] = namesakes[..] {
             names.is_library = names.contract(compiled).is_library;
-            let types = NamedTypes::new(files.iter().map(|file| &*file.source).collect());
-            if let Some(line) = names.line_of(compiled, &types) {
+            if let Some(line) = names.line_of(compiled) {
                 names.lines = line
                     .iter()
-                    .filter_map(|id| Some((*id, names.line_of(*id, &types)?)))
+                    .filter_map(|id| Some((*id, names.line_of(*id)?)))
                     .collect();
                 names.line = line;
                 names.is_whole = true;
@@ -94,24 +101,73 @@ impl<'a> Names<'a> {
         &self.files[file].source.flow().contracts[index]
     }
 
-    /// Returns a contract with its bases, the most derived first.
-    fn line_of(&self, id: Id, types: &NamedTypes<'a>) -> Option<Vec<Id>> {
-        let scope_of = |id: Id| NameScope {
+    fn scope_of(&self, id: Id) -> NameScope<'a> {
+        NameScope {
             source: &self.files[id.0].source,
             contract: Some(&self.contract(id).name),
+        }
+    }
+
+    fn id_of(&self, scope: NameScope<'a>) -> Option<Id> {
+        let mut namesakes = self.contracts.get(scope.contract?)?.iter().copied();
+        namesakes.find(|id| self.scope_of(*id) == scope)
+    }
+
+    /// Returns a contract with its bases, the most derived first.
+    fn line_of(&self, id: Id) -> Option<Vec<Id>> {
+        let lineage = self.types.lineage(self.scope_of(id), 0)?;
+        lineage.into_iter().map(|base| self.id_of(base)).collect()
+    }
+
+    /// Returns the contracts or libraries that a name may mean in a file. That is one, unless the
+    /// file's imports cannot be followed.
+    fn contracts_named(&self, name: &'a str, file: usize) -> Option<Vec<Id>> {
+        let user = NameScope {
+            source: &self.files[file].source,
+            contract: None,
         };
-        let id_of = |scope: NameScope<'a>| {
-            self.contracts
-                .get(scope.contract?)?
-                .iter()
-                .copied()
-                .find(|id| scope_of(*id) == scope)
+        let resolved = self
+            .types
+            .find(&[name], user)
+            .and_then(|(original, (scope, _))| {
+                self.id_of(NameScope {
+                    contract: Some(original),
+                    ..*scope
+                })
+            });
+        resolved
+            .map(|id| vec![id])
+            .or_else(|| self.contracts.get(name).cloned())
+    }
+
+    /// Returns whether a library's functions may be called on values in a file. Only a library with
+    /// a namesake needs the search. Before Solidity 0.7, contracts inherit `using`.
+    fn may_be_attached(&self, library: Id, file: usize, caller: Option<Id>) -> bool {
+        if self.contracts[self.contract(library).name.as_str()].len() == 1 {
+            return true;
+        }
+
+        let bases = caller.and_then(|caller| self.lines.get(&caller));
+        let applies = |place: usize| {
+            place == file || bases.is_some_and(|bases| bases.iter().any(|base| base.0 == place))
         };
-        types
-            .lineage(scope_of(id), 0)?
-            .into_iter()
-            .map(id_of)
-            .collect()
+        let mut attached = self.attached.get_or_init(|| self.find_attached()).iter();
+        attached.any(|(id, place)| *id == library && place.is_none_or(applies))
+    }
+
+    fn find_attached(&self) -> Vec<(Id, Option<usize>)> {
+        let mut attached = Vec::new();
+        for (number, file) in self.files.iter().enumerate() {
+            let syntax = Syntax::new(&file.source.text);
+            for start in syntax.all().filter(|at| syntax.word(*at) == "using") {
+                let end = syntax.find(start..syntax.tokens.len(), &[";"]);
+                let place = (syntax.word(end - 1) != "global").then_some(number);
+                let names = start + 1..syntax.find(start..end, &["for"]);
+                let named = names.filter_map(|at| self.contracts_named(syntax.word(at), number));
+                attached.extend(named.flatten().map(|id| (id, place)));
+            }
+        }
+        attached
     }
 
     fn named(&self, name: &str) -> &[Declared<'a>] {
@@ -137,9 +193,9 @@ impl<'a> Names<'a> {
     }
 
     /// Returns what a call in a contract, or in a free function, may run.
-    pub(super) fn target(&self, call: &Call, caller: Option<Id>) -> Target {
+    pub(super) fn target(&self, call: &'a Call, file: usize, caller: Option<Id>) -> Target {
         let mut is_certain = self.is_whole && !call.is_optional;
-        let mut found = if let Some(mut found) = self.called_by_name(call, caller) {
+        let mut found = if let Some(mut found) = self.called_by_name(call, file, caller) {
             let fits = |count| call.arguments.is_none_or(|arguments| arguments == count);
             found.retain(|declared| fits(declared.function.parameters.len()));
             self.narrow(&mut found, call.first.as_ref(), caller);
@@ -150,7 +206,11 @@ impl<'a> Names<'a> {
                 let more = (call.arguments)
                     .and_then(|count| declared.function.parameters.len().checked_sub(count));
                 match declared.owner {
-                    Some(owner) => self.contract(owner).is_library && more == Some(1),
+                    Some(owner) => {
+                        self.contract(owner).is_library
+                            && more == Some(1)
+                            && self.may_be_attached(owner, file, caller)
+                    }
                     None => matches!(more, Some(0 | 1)),
                 }
             };
@@ -186,7 +246,12 @@ impl<'a> Names<'a> {
     }
 
     /// Returns the functions that a name means in its scope, unless a value stands before it.
-    fn called_by_name(&self, call: &Call, caller: Option<Id>) -> Option<Vec<Declared<'a>>> {
+    fn called_by_name(
+        &self,
+        call: &'a Call,
+        file: usize,
+        caller: Option<Id>,
+    ) -> Option<Vec<Declared<'a>>> {
         let position = self.line.iter().position(|id| Some(*id) == caller);
         Some(match call.qualifier.as_deref() {
             _ if self.named(&call.name).is_empty() => Vec::new(),
@@ -196,8 +261,8 @@ impl<'a> Names<'a> {
                 self.visible(&call.name, &self.line[after..], caller)
             }
             Some(name) => {
-                let own = |id: &Id| self.lines.get(id).cloned().unwrap_or_else(|| vec![*id]);
-                let lines = self.contracts.get(name)?.iter().map(own);
+                let own = |id: Id| self.lines.get(&id).cloned().unwrap_or_else(|| vec![id]);
+                let lines = self.contracts_named(name, file)?.into_iter().map(own);
                 lines
                     .flat_map(|line| self.visible(&call.name, &line, caller))
                     .collect()

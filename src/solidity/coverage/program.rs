@@ -125,12 +125,15 @@ impl Program {
         program
     }
 
-    fn add_file(&mut self, file: &File, number: usize, names: &Names<'_>) {
+    fn add_file<'a>(&mut self, file: &'a File, number: usize, names: &Names<'a>) {
         let offset = self.offsets[number];
         let nodes = &file.source.flow().nodes;
         for (index, node) in nodes.iter().enumerate() {
             let caller = node.contract.map(|contract| (number, contract));
-            let calls = node.calls.iter().map(|call| names.target(call, caller));
+            let calls = node
+                .calls
+                .iter()
+                .map(|call| names.target(call, number, caller));
             let local = node.local_calls.iter().map(|units| Target {
                 units: units.iter().map(|unit| unit + offset).collect(),
                 is_certain: units.len() == 1 && node.kind != Kind::Iteration,

@@ -159,5 +159,6 @@ pub(crate) fn is_modifier(span: &Span<'_>) -> bool {
 
 /// Returns the text of a whole function after its header.
 fn body<'s>(span: &'s Span<'_>) -> Option<&'s str> {
-    Some(span.text().split_once('{')?.1)
+    let (brace, _) = tokens(span.text()).find(|(_, token)| *token == "{")?;
+    Some(&span.text()[brace..])
 }
