@@ -1,6 +1,9 @@
 //! Reads the functions, errors and events of an ABI.
 
-use crate::values::{Argument, decode, decode_topic};
+use crate::{
+    Cause,
+    values::{Argument, decode, decode_topic},
+};
 use alloy::primitives::{B256, LogData, Selector};
 use alloy_json_abi::{AbiItem, EventParam, Function, Param, StateMutability};
 use serde_json::{Value, json};
@@ -30,6 +33,15 @@ impl Abi {
     pub(crate) fn of_signatures(lines: &str) -> Self {
         let items = lines.lines().filter_map(|line| AbiItem::parse(line).ok());
         Self(items.map(Item::of).collect())
+    }
+
+    pub(crate) fn of_errors(errors: Vec<alloy_json_abi::Error>) -> Self {
+        Self(
+            errors
+                .into_iter()
+                .map(|error| Item::of(error.into()))
+                .collect(),
+        )
     }
 
     pub(crate) fn functions(&self) -> impl Iterator<Item = &Function> {
@@ -84,6 +96,15 @@ impl Abi {
     /// Returns the error whose selector begins the data.
     pub(crate) fn error(&self, data: &[u8]) -> Option<&Item> {
         self.selected("error", data)
+    }
+
+    /// Decodes revert data as one of its errors.
+    pub(crate) fn cause(&self, data: &[u8]) -> Option<Cause> {
+        let error = self.error(data)?;
+        Some(Cause::CustomError {
+            name: error.name().to_owned(),
+            arguments: error.arguments(data)?,
+        })
     }
 }
 

@@ -20,6 +20,8 @@ mod open_call;
 mod rows;
 mod signature;
 mod stack;
+#[cfg(test)]
+mod tests;
 mod text;
 
 use crate::{Value, artifacts::Project, storage::Place};

@@ -6,6 +6,8 @@
 //! fields     an offset in ABI data → its name        names      a term → its source
 //! table      operands → the listed values           culprit    the inner failure that decided
 //! readable   a number → its unit or age             hashes     a hash → what was hashed
+//! examiner   a frame → all that it contributes
+//! verdict    a returned constant → what chose it    lookahead  a jump → where its sides lead
 //! ```
 //!
 //! *Invariant.* A name follows from the flow of data, which no optimizer can falsify. Source text
@@ -14,16 +16,22 @@
 mod branches;
 mod condition;
 mod culprit;
+mod examiner;
 mod fields;
 mod hashes;
+mod lookahead;
 mod names;
 mod operands;
 mod readable;
 mod table;
 mod terms;
+#[cfg(test)]
+mod tests;
+mod verdict;
 
 pub(crate) use branches::{Site, has_own_error};
-pub(crate) use culprit::{is_inside, shortage};
+pub(crate) use culprit::{failed_call, is_inside, shortage};
+pub(crate) use examiner::{Examiner, Findings};
 
 use crate::{Narrative, artifacts::Compiled};
 use alloy::primitives::{Address, B256, Bytes, U256};
@@ -58,6 +66,26 @@ impl Check {
             size_of_val(value) + value.name.len() + value.text.len() + value.note.len() + input
         });
         sizes.sum()
+    }
+
+    /// Returns whether a value says more than a constant of the code would.
+    fn has_named_value(&self) -> bool {
+        let is_named =
+            |value: &CheckedValue| !matches!(value.origin, Origin::Computed) || value.is_input;
+        self.values.iter().any(is_named)
+    }
+
+    /// Removes the values that other checks have listed, unless they have inputs or are some.
+    fn leave_out<'a>(&mut self, others: impl Iterator<Item = &'a Self>) {
+        let shown: Vec<_> = others.flat_map(|other| &other.values).collect();
+        let is_shown = |value: &CheckedValue| {
+            shown
+                .iter()
+                .any(|other| other.name == value.name && other.word == value.word)
+        };
+        if self.values.iter().all(|value| !value.is_input) {
+            self.values.retain(|value| !is_shown(value));
+        }
     }
 }
 
@@ -194,31 +222,6 @@ impl fmt::Debug for Surroundings<'_, '_> {
 /// The frames down to the one in which a failure began, with their contracts.
 pub(crate) type Callers<'a> = [(&'a Frame, Option<&'a Compiled>)];
 
-/// Explains the frame in which a failure began, and finds the inner failure that has caused it.
-pub(crate) fn explain<'a>(
-    site: &Site<'a>,
-    callers: &Callers<'_>,
-    caught: &'a [Frame],
-    surroundings: Surroundings<'_, '_>,
-) -> (Option<(Check, Presentation)>, Option<&'a Frame>) {
-    let decision = site.decision();
-    let mut terms = terms::Terms::new(site);
-    let check = decision.as_ref().and_then(|decision| {
-        let names = names::Names::new(site, callers, surroundings.names);
-        let mut table = table::Table::new(site, names, surroundings);
-        for operands in operands::of(site, decision, &mut terms) {
-            table.add_operands(&operands, decision.statement.as_deref().unwrap_or_default());
-        }
-        table.into_check(decision)
-    });
-    let culprit = culprit::find(site, decision.as_ref(), caught);
-
-    // Without a statement, the values would only be the plumbing around the inner call.
-    let check = check.filter(|(check, _)| culprit.is_none() || check.statement.is_some());
-    let missing = culprit::missing_function(site).map(|check| (check, Presentation::default()));
-    (missing.or(check), culprit)
-}
-
 impl fmt::Display for Check {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.write(f, &Presentation::default())
@@ -228,11 +231,16 @@ impl fmt::Display for Check {
 impl Check {
     /// Writes lines that follow a frame of a stack trace. Each begins with its line break.
     pub(crate) fn write(&self, f: &mut fmt::Formatter<'_>, shown: &Presentation) -> fmt::Result {
-        write!(
-            f,
-            "\n    {}",
-            self.statement.as_deref().unwrap_or("the last check used:")
-        )?;
+        let heading = self.statement.as_deref().unwrap_or("the last check used:");
+        write!(f, "\n    {heading}")?;
+        self.write_values(f, shown)
+    }
+
+    pub(crate) fn write_values(
+        &self,
+        f: &mut fmt::Formatter<'_>,
+        shown: &Presentation,
+    ) -> fmt::Result {
         let indented = |value: &CheckedValue| {
             format!("{}{}", if value.is_input { "  " } else { "" }, value.name)
         };

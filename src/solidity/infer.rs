@@ -8,20 +8,17 @@ use crate::{
     artifacts::{Compiled, Project},
     call_stack::Followed,
     cause::OUT_OF_GAS,
-    check::{self, Callers, Site, Surroundings},
+    check::{self, Callers},
     code_map::{CodeMap, Span},
     coverage::{called_function, stack_at_revert},
+    decode::error_beyond_abis,
     outline::Owner,
     profile::program::Program,
-    stack_trace::truncated,
     suspects::Review,
-    syntax::{CONSTRUCTOR, FALLBACK},
+    syntax::{CONSTRUCTOR, FALLBACK, tokens},
 };
 use alloy::primitives::Bytes;
 use praline_chain::evm::trace::failed_run::{End, Frame, Position};
-
-/// The limit on the failures that are followed behind the first. `docs/contracts.md` states it.
-const CAUSES_MAX: usize = 8;
 
 const SLT: u8 = 0x12;
 const RETURNDATASIZE: u8 = 0x3d;
@@ -32,96 +29,17 @@ const LIBRARY_GUARD: [(usize, u8); 2] = [(0, 0x73), (21, 0x30)];
 
 /// Explains the outermost frame of a failed run.
 pub fn explain(root: &Frame, project: &Project) -> StackTrace {
-    follow(root, project, &|_, _, _, _| {})
-}
-
-/// Does the same, and adds the values that decided the failure if the run has recorded them.
-pub fn explain_with_values(
-    root: &Frame,
-    project: &Project,
-    surroundings: Surroundings<'_, '_>,
-) -> StackTrace {
-    let inquiry = Inquiry {
-        project,
-        surroundings,
-        caught: &root.caught,
-    };
-    if root.end != End::Success {
-        return inquiry.explain(root, 0);
-    }
-
-    // An item inside another failed call is either that call's cause, or has not mattered.
-    let is_outermost = |item: &Frame| {
-        root.caught
-            .iter()
-            .all(|other| !check::is_inside(item, other))
-    };
-    let items = root
-        .caught
-        .iter()
-        .filter(|frame| frame.invocation.is_item && is_outermost(frame));
-    let mut trace = StackTrace::new(Cause::FailedItems, Bytes::new(), Vec::new());
-    trace
-        .caused_by
-        .extend(items.map(|item| inquiry.explain_inner(item, 1)));
-    trace
-}
-
-/// What the explanations of all failures of one run share.
-struct Inquiry<'a, 'n> {
-    project: &'a Project,
-    surroundings: Surroundings<'a, 'n>,
-    caught: &'a [Frame],
-}
-
-impl Inquiry<'_, '_> {
-    fn explain_inner(&self, frame: &Frame, depth: usize) -> (String, StackTrace) {
-        let input = if frame.address.is_some() {
-            &frame.input
-        } else {
-            &frame.code
-        };
-        let headline = self
-            .surroundings
-            .names
-            .headline(None, frame.address, input, frame.value);
-        (crate::printable(&headline), self.explain(frame, depth))
-    }
-
-    fn explain(&self, outermost: &Frame, depth: usize) -> StackTrace {
-        let names = self.surroundings.names;
-        follow(outermost, self.project, &|run, callers, stack, trace| {
-            let operations = run.frame.operations.as_deref();
-            let account = operations.map(|operations| operations.account);
-            trace.named_cause = Some(truncated(names.cause_text(&trace.cause, account)));
-            trace.set_check(check::shortage(callers, &trace.cause, names));
-            let Some(operations) = operations.filter(|_| trace.check.is_none()) else {
-                return;
-            };
-
-            let site = Site {
-                frame: run.frame,
-                operations,
-                contract: run.contract,
-                entry: run.entry,
-                map: &run.program.map,
-                cause: &trace.cause,
-                stack,
-            };
-            let (check, culprit) = check::explain(&site, callers, self.caught, self.surroundings);
-            let culprit = culprit.filter(|_| depth < CAUSES_MAX);
-            trace
-                .caused_by
-                .extend(culprit.map(|inner| self.explain_inner(inner, depth + 1)));
-            trace.set_check(check);
-        })
-    }
+    follow(root, project, &mut |_, _, _, _| {})
 }
 
 /// Completes a trace. It gets the run in which the failure began, with its callers and its stack.
-type ExplainCheck<'a> = &'a dyn Fn(&Run<'_>, &Callers<'_>, &[Span<'_>], &mut StackTrace);
+type ExplainCheck<'a> = &'a mut dyn FnMut(&Run<'_>, &Callers<'_>, &[Span<'_>], &mut StackTrace);
 
-fn follow(root: &Frame, project: &Project, explain_check: ExplainCheck<'_>) -> StackTrace {
+pub(crate) fn follow(
+    root: &Frame,
+    project: &Project,
+    explain_check: ExplainCheck<'_>,
+) -> StackTrace {
     for frame in std::iter::successors(Some(root), |frame| Some(&*frame.last_call.as_ref()?.1)) {
         if let Some(address) = frame.address.filter(|_| frame.end != End::Success) {
             project.announce(&frame.code, address);
@@ -133,7 +51,13 @@ fn follow(root: &Frame, project: &Project, explain_check: ExplainCheck<'_>) -> S
         let run = Run::new(frame, project);
         callers.push((frame, run.contract));
         let Some((position, inner)) = run.propagated() else {
-            let cause = run.cause(project);
+            let declared = run.cause(project);
+            let found = match &declared {
+                Cause::UnknownError(data) => error_beyond_abis(run.contract, data),
+                _ => None,
+            };
+            let is_beyond_abis = found.is_some();
+            let cause = found.unwrap_or(declared);
             let stack = run.last_stack(&cause);
             frames.extend(run.frames(&stack));
             frames.reverse();
@@ -142,6 +66,7 @@ fn follow(root: &Frame, project: &Project, explain_check: ExplainCheck<'_>) -> S
                 _ => Bytes::new(),
             };
             let mut trace = StackTrace::new(cause, data, frames);
+            trace.is_beyond_abis = is_beyond_abis;
             explain_check(&run, &callers, &stack, &mut trace);
             return trace;
         };
@@ -168,18 +93,18 @@ pub fn locate(
 }
 
 /// A failed frame with the artifact and source map of its code.
-struct Run<'a> {
-    frame: &'a Frame,
-    contract: Option<&'a Compiled>,
+pub(crate) struct Run<'a> {
+    pub(crate) frame: &'a Frame,
+    pub(crate) contract: Option<&'a Compiled>,
     /// The called item of the ABI.
-    entry: Option<&'a Item>,
+    pub(crate) entry: Option<&'a Item>,
     /// Its function, in code of the IR pipeline, where it may have no instruction.
     function: Option<Span<'a>>,
-    program: Program<'a>,
+    pub(crate) program: Program<'a>,
 }
 
 impl<'a> Run<'a> {
-    fn new(frame: &'a Frame, project: &'a Project) -> Self {
+    pub(crate) fn new(frame: &'a Frame, project: &'a Project) -> Self {
         let is_creation = frame.address.is_none();
         let contract = project.contract_at(&frame.code, frame.address);
         let entry = contract.and_then(|contract| match frame.address {
@@ -370,11 +295,9 @@ impl<'a> Run<'a> {
             _ if data.is_empty() => self.failed_check().unwrap_or(Cause::NoReason),
             _ => {
                 let own = self.contract.into_iter();
-                let mut errors = own.chain(project.declaring(data)).filter_map(|contract| {
-                    let error = contract.abi.error(data)?;
-                    let (name, arguments) = (error.name().to_owned(), error.arguments(data)?);
-                    Some(Cause::CustomError { name, arguments })
-                });
+                let mut errors = own
+                    .chain(project.declaring(data))
+                    .filter_map(|contract| contract.abi.cause(data));
                 match Cause::of_revert(data) {
                     unknown @ Cause::UnknownError(_) => errors.next().unwrap_or(unknown),
                     known => known,
@@ -420,8 +343,10 @@ impl<'a> Run<'a> {
 
     /// Returns the check that failed before or after an external call.
     fn failed_call(&self, statement: &Span<'_>) -> Option<Cause> {
-        let word = statement.text().split(['(', ' ']).next();
-        if matches!(word, Some("require" | "revert")) {
+        if matches!(
+            tokens(statement.text()).next(),
+            Some((_, "require" | "revert"))
+        ) {
             return None;
         }
         if let Some((position, address)) = self.frame.without_code {
@@ -451,7 +376,7 @@ impl<'a> Run<'a> {
     }
 
     /// Returns the frames of a stack, the outermost first.
-    fn frames(&self, stack: &[Span<'_>]) -> Vec<StackFrame> {
+    pub(crate) fn frames(&self, stack: &[Span<'_>]) -> Vec<StackFrame> {
         let contract = self.contract.map(|contract| contract.name.clone());
         let address = self.frame.address;
         let frame = |span: &Span<'_>| StackFrame {

@@ -11,7 +11,7 @@
 //! gaps        what a report does not know           scope        the sources of a report
 //! check       a failed check → its values           storage      a slot → its variables
 //! types       a name → its declaration and type     call_stack   path → running functions
-//! call_tree   instructions → calls, writes and events in order
+//! call_tree   instructions → calls and writes       inquiry      a stack trace → its values and causes
 //! ```
 //!
 //! *Invariants.* If the artifacts are ambiguous, a stack trace omits the line, function or cause; it never guesses. The
@@ -34,6 +34,7 @@ pub mod fuzz;
 mod gaps;
 mod gas;
 mod infer;
+mod inquiry;
 mod outline;
 mod profile;
 mod realign;
@@ -43,6 +44,8 @@ mod stack_trace;
 pub mod storage;
 mod suspects;
 mod syntax;
+#[cfg(test)]
+mod testing;
 #[cfg(test)]
 mod tests;
 mod types;
@@ -54,7 +57,7 @@ pub use artifacts::{
     Unreadable, hardhat_config, project_around,
 };
 #[doc(hidden)]
-pub use artifacts::{FoundryConfig, projects_below};
+pub use artifacts::{ForkedNetwork, FoundryConfig, projects_below};
 pub use cause::Cause;
 pub use coverage::{
     BranchCoverage, Coverage, CoverageReport, FileCoverage, FunctionCoverage, LineCoverage,
@@ -63,11 +66,13 @@ pub use coverage::{
 pub use decode::{Accounts, Creation, Decoded, Decoder, Identity, Narrative, ProxyKind, Unit};
 pub use gaps::{Gap, GapKind, UnknownCode};
 pub use gas::{GasRow, GasUsage};
-#[doc(hidden)]
-pub use infer::explain_with_values;
 pub use infer::{explain, locate};
+#[doc(hidden)]
+pub use inquiry::{explain_with_caught, explain_with_values};
 pub use profile::{Profile, ProfileNode, profile};
 pub use scope::{INCLUDED, Scope, check_included};
+#[doc(hidden)]
+pub use stack_trace::Branch;
 pub use stack_trace::{Location, StackFrame, StackTrace};
 pub use values::{Argument, Value};
 

@@ -38,6 +38,60 @@ pub struct StackTrace {
     /// The inner calls whose failures have led to this one, each with its headline.
     #[doc(hidden)]
     pub caused_by: Vec<(String, StackTrace)>,
+    /// The inner calls that have failed without causing anything, if they were asked for.
+    #[doc(hidden)]
+    pub also_failed: Vec<(String, StackTrace)>,
+    /// The `if` statements around the check, the innermost first.
+    #[doc(hidden)]
+    pub enclosed_by: Vec<Branch>,
+    /// The branches that have chosen the result that the check has tested, the nearest first.
+    #[doc(hidden)]
+    pub decided_by: Vec<Branch>,
+    /// Whether the cause was found without an artifact's ABI.
+    pub(crate) is_beyond_abis: bool,
+    /// Whether a frame has run a code of the forked network whose sources are not fetched.
+    pub(crate) has_forked_code: bool,
+    /// What a reader sees in place of the frames that have only an address, in their order.
+    pub(crate) labels: Vec<String>,
+}
+
+/// A branch that has led to a failed check, with its values.
+#[doc(hidden)]
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Branch {
+    /// Its function and line, unless it encloses the check.
+    pub place: Option<String>,
+    pub check: Check,
+    pub presentation: Presentation,
+}
+
+impl Branch {
+    pub(crate) fn new(place: Option<String>, (check, presentation): (Check, Presentation)) -> Self {
+        Self {
+            place,
+            check,
+            presentation,
+        }
+    }
+}
+
+/// Writes lines that each begin with their line break.
+impl fmt::Display for Branch {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match (&self.place, &self.check.statement) {
+            (None, statement) => write!(
+                f,
+                "\n    inside {}",
+                statement.as_deref().unwrap_or("a branch")
+            )?,
+            (Some(place), None) => write!(f, "\n    decided by a branch in {place}, which used:")?,
+            (Some(place), Some(statement)) => {
+                write!(f, "\n    decided by {place}\n    {statement}")?;
+            }
+        }
+        self.check.write_values(f, &self.presentation)
+    }
 }
 
 /// A function call in a stack trace.
@@ -99,7 +153,31 @@ impl StackTrace {
             presentation: Presentation::default(),
             named_cause: None,
             caused_by: Vec::new(),
+            also_failed: Vec::new(),
+            enclosed_by: Vec::new(),
+            decided_by: Vec::new(),
+            is_beyond_abis: false,
+            has_forked_code: false,
+            labels: Vec::new(),
         }
+    }
+
+    /// Returns the cause as far as the artifacts' ABIs tell it, which is all that Hardhat knows.
+    #[doc(hidden)]
+    pub fn cause_by_abis(&self) -> Cause {
+        if self.is_beyond_abis {
+            Cause::of_revert(&self.data)
+        } else {
+            self.cause.clone()
+        }
+    }
+
+    /// Returns whether it passes through a contract of the forked network, whose sources the node
+    /// could fetch but does not.
+    #[doc(hidden)]
+    pub fn lacks_sources(&self) -> bool {
+        let mut inner = self.caused_by.iter().chain(&self.also_failed);
+        self.has_forked_code || inner.any(|(_, inner)| inner.lacks_sources())
     }
 
     /// Returns the cause as text, truncated if it is long.
@@ -128,7 +206,10 @@ impl StackTrace {
             .named_cause
             .clone()
             .unwrap_or_else(|| self.cause.to_string());
-        let mut text = self.text_with(cause, &self.check_text());
+        let mut check = self.check_text();
+        check.extend(self.enclosed_by.iter().map(Branch::to_string));
+        let mut text = self.lines(cause, &check, &self.labels);
+        text.extend(self.decided_by.iter().map(Branch::to_string));
         for (call, inner) in &self.caused_by {
             let word = if self.cause == Cause::FailedItems {
                 "failed:"
@@ -136,6 +217,14 @@ impl StackTrace {
                 "caused by"
             };
             text.extend(["\n    ", word, " ", call, ", which ", &inner.explanation()]);
+        }
+        for (call, inner) in &self.also_failed {
+            text.extend([
+                "\n    also failed, and was caught: ",
+                call,
+                ", which ",
+                &inner.explanation(),
+            ]);
         }
         text
     }
@@ -146,23 +235,35 @@ impl StackTrace {
         let inner = self
             .caused_by
             .iter()
+            .chain(&self.also_failed)
             .map(|(call, inner)| call.len() + inner.bytes());
+        let branches = self.enclosed_by.iter().chain(&self.decided_by);
         self.frames.len() * LINES_AROUND * LINE_MAX
             + 3 * self.data.len()
             + self.check.as_ref().map_or(0, Check::bytes)
+            + branches.map(|branch| branch.check.bytes()).sum::<usize>()
             + inner.sum::<usize>()
     }
 
     /// Returns a description of the cause, followed by the frames.
-    pub(crate) fn text_with(&self, cause: String, check: &str) -> String {
+    pub(crate) fn text_with(&self, cause: String) -> String {
+        self.lines(cause, "", &[])
+    }
+
+    fn lines(&self, cause: String, check: &str, labels: &[String]) -> String {
         let mut lines = vec![truncated(cause)];
+        let mut labels = labels.iter();
         for (index, frame) in self.frames.iter().take(PRINTED_FRAMES_MAX).enumerate() {
             let below = if index == self.presentation.frame {
                 check
             } else {
                 ""
             };
-            lines.push(format!("at {frame}{below}"));
+            let is_unknown = frame.contract.is_none() && frame.function.is_none();
+            lines.push(match is_unknown.then(|| labels.next()).flatten() {
+                Some(label) if !frame.is_mocked => format!("at {label}{below}"),
+                _ => format!("at {frame}{below}"),
+            });
         }
         let more = self.frames.len().saturating_sub(PRINTED_FRAMES_MAX);
         lines.extend((more > 0).then(|| format!("… {more} more")));
@@ -179,7 +280,7 @@ pub(crate) fn truncated(mut message: String) -> String {
 
 impl fmt::Display for StackTrace {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.text_with(self.cause.to_string(), ""))
+        f.write_str(&self.text_with(self.cause.to_string()))
     }
 }
 

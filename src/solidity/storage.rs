@@ -3,6 +3,7 @@
 //! ```text
 //! derive      declarations → variables and types     constants   expressions → their values
 //! namespaces  structs that assembly points to a slot places      a slot → the variables in it
+//! keys        a slot without a layout → its keys
 //! ```
 //!
 //! *Invariant.* A layout ends before the first variable of unknown size, and only a matching hash
@@ -10,8 +11,11 @@
 
 mod constants;
 mod derive;
+mod keys;
 mod namespaces;
 mod places;
+#[cfg(test)]
+mod tests;
 
 pub use places::{Place, Preimages, Step};
 

@@ -1,5 +1,6 @@
 //! Resolves the types in a source to those of the ABI, through all files that a contract imports.
 
+mod errors;
 mod lineage;
 
 use crate::{

@@ -9,6 +9,7 @@ use crate::{
     printable,
     realign::{Fit, fit},
     storage::Layout,
+    types::NamedTypes,
 };
 use alloy::primitives::{B256, hex, keccak256};
 use parking_lot::Mutex;
@@ -42,6 +43,7 @@ pub struct Compiled {
 struct Details {
     storage_layout: Value,
     layout: OnceLock<Layout>,
+    errors: OnceLock<Abi>,
     /// The compiler's settings from the metadata, or `null`.
     settings: Value,
     /// The source maps of the code and of the init code, and how they fit.
@@ -225,6 +227,12 @@ impl Compiled {
         self.details().layout.get_or_init(derive)
     }
 
+    /// Returns all errors that its sources declare.
+    pub(crate) fn declared_errors(&self) -> &Abi {
+        let read = || Abi::of_errors(NamedTypes::of(self).errors());
+        self.details().errors.get_or_init(read)
+    }
+
     /// Returns whether it was compiled with `viaIR`, if its metadata or its compiler's age tells.
     pub(crate) fn is_from_ir(&self) -> Option<bool> {
         let settings = &self.details().settings;
@@ -305,6 +313,7 @@ impl Compiled {
             Details {
                 sources,
                 layout: OnceLock::new(),
+                errors: OnceLock::new(),
                 settings: bundle
                     .record
                     .metadata

@@ -27,6 +27,7 @@ pub use {
     index::{Index, Unreadable},
     layout::{hardhat_config, project_around, projects_below},
     names::ContractNames,
+    project::ForkedNetwork,
     project::Project,
     publication::Publication,
     record::{Bundle, Record, SourceFile},

@@ -1,6 +1,7 @@
 //! Joins the contracts that a node knows, and finds the one that runs at an address.
 
 use super::{Compiled, Index};
+use crate::Unit;
 use alloy::primitives::{Address, Bytes, Selector};
 use std::{
     collections::HashSet,
@@ -16,6 +17,19 @@ type Announce = Box<dyn Fn(&[u8], Address) + Send + Sync>;
 /// Returns the init code that has created the contract at an address.
 type Creations = Box<dyn Fn(Address) -> Option<Bytes> + Send + Sync>;
 
+/// The network that a chain forks.
+#[doc(hidden)]
+pub trait ForkedNetwork: Send + Sync {
+    /// Returns whether the network has this code at this address.
+    fn has_code(&self, address: Address, code: &[u8]) -> bool;
+    /// Returns whether the sources of its contracts are fetched.
+    fn has_sources(&self) -> bool;
+    /// Remembers the units of tokens, and asks the network for those that are not whole.
+    fn learn_units(&self, tokens: Vec<(Address, Unit)>);
+    /// Returns the unit of a token, if it was learned.
+    fn unit(&self, token: Address) -> Option<Unit>;
+}
+
 /// The contracts that a node knows, for the time of one request. Its methods may read files, or wait for a server.
 #[derive(Default)]
 pub struct Project {
@@ -26,6 +40,7 @@ pub struct Project {
     search: Option<Search>,
     announce: Option<Announce>,
     creations: Option<Creations>,
+    network: Option<Box<dyn ForkedNetwork>>,
     /// The results of `search`. A list that only grows can lend them as long as the project lives.
     searched: OnceLock<Box<Searched>>,
 }
@@ -82,6 +97,20 @@ impl Project {
             creations: Some(Box::new(find)),
             ..self
         }
+    }
+
+    /// Sets the network that the chain forks.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn on_fork_of(self, network: impl ForkedNetwork + 'static) -> Self {
+        Self {
+            network: Some(Box::new(network)),
+            ..self
+        }
+    }
+
+    pub(crate) fn network(&self) -> Option<&dyn ForkedNetwork> {
+        self.network.as_deref()
     }
 
     /// Says that the contract at an address will be needed.

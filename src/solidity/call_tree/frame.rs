@@ -212,45 +212,26 @@ impl<'c, 'a> Reader<'c, 'a> {
     }
 
     fn execute(&mut self, step: &Step, count: usize, place: Place, rows: &mut Rows<'a>) {
-        match (step.opcode, &self.stack.words[..]) {
-            (JUMP, [.., target]) => {
-                self.jump = Some((step.position.pc, *target));
-                if self.code.program.is_call(step.position.pc) {
-                    let site = rows.site.clone().map(|(_, span)| (place.node, span));
-                    self.activations.push(Activation {
-                        pushes: self.stack.pushes,
-                        site,
-                        locals: Locals::default(),
-                    });
-                } else if let Some(push) = target.push {
-                    while self
-                        .activations
-                        .pop_if(|activation| activation.pushes >= push)
-                        .is_some()
-                    {}
-                }
+        if step.opcode == JUMP
+            && let Some(target) = self.stack.words.last()
+        {
+            self.jump = Some((step.position.pc, *target));
+            if self.code.program.is_call(step.position.pc) {
+                let site = rows.site.clone().map(|(_, span)| (place.node, span));
+                self.activations.push(Activation {
+                    pushes: self.stack.pushes,
+                    site,
+                    locals: Locals::default(),
+                });
+            } else if let Some(push) = target.push {
+                while self
+                    .activations
+                    .pop_if(|activation| activation.pushes >= push)
+                    .is_some()
+                {}
             }
-            (
-                KECCAK256,
-                [
-                    ..,
-                    Word {
-                        value: Some(length),
-                        ..
-                    },
-                    Word {
-                        value: Some(start), ..
-                    },
-                ],
-            ) if *length <= U256::from(PREIMAGE_BYTES_MAX)
-                && rows.preimages.len() < PREIMAGES_MAX =>
-            {
-                let input = self.memory.copy(*start, length.to());
-                rows.preimages
-                    .extend(input.map(|input| (keccak256(&input), input)));
-            }
-            _ => {}
         }
+        note_hash(step, &self.stack, &self.memory, rows);
         self.stack.execute(step);
         self.memory.execute(count);
     }
@@ -284,12 +265,19 @@ pub(super) fn add<'a>(
         rows.is_truncated |= !judged.gap.is_empty();
         Reader::new(code, begun, judged, value_room)
     });
+    // Without sources, the stack and the memory are only followed for the keys of mappings.
+    let mut stack = Stack::new(&frame.code, &recorded.words);
+    let mut memory = Memory::new(recorded, &frame.input, value_room);
     let (mut place, mut effects) = (home, recorded.effects.iter().peekable());
     let mut reads = recorded.reads.iter().peekable();
     rows.is_truncated |= recorded.lacks_reads;
     for (step, count) in costs.steps(index).zip(1..) {
         if let Some(reader) = &mut reader {
             place = reader.advance(&step, count, rows);
+        } else {
+            note_hash(&step, &stack, &memory, rows);
+            stack.execute(&step);
+            memory.execute(count);
         }
         rows.charge(place, step.gas);
         while let Some((_, effect)) = effects.next_if(|(begun, _)| *begun <= count) {
@@ -310,5 +298,18 @@ pub(super) fn add<'a>(
     }
     if !frame.has_succeeded {
         rows.mark_failed(place, home);
+    }
+}
+
+/// Records the input of an instruction that is about to hash a short part of the memory.
+fn note_hash(step: &Step, stack: &Stack<'_>, memory: &Memory<'_>, rows: &mut Rows<'_>) {
+    if step.opcode == KECCAK256
+        && rows.preimages.len() < PREIMAGES_MAX
+        && let [.., length, start] = stack.words[..]
+        && let Some((start, length)) = start.value.zip(length.value)
+        && length <= U256::from(PREIMAGE_BYTES_MAX)
+        && let Some(input) = memory.copy(start, length.to())
+    {
+        rows.preimages.insert(keccak256(&input), input);
     }
 }

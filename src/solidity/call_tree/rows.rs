@@ -216,19 +216,24 @@ impl<'a> Rows<'a> {
     /// Returns the variables in a slot of the storage on which a row runs.
     pub(super) fn places_at(&self, row: usize, slot: U256) -> Vec<storage::Place<'a>> {
         let mut contracts = Vec::new();
+        let mut code = None;
         for row in
             std::iter::successors(Some(row), |row| (*row > 0).then(|| self.nodes[*row].parent))
         {
             contracts.extend(self.nodes[row].contract);
-            if matches!(self.nodes[row].subject, Subject::Call(frame, _) if !frame.is_delegated) {
-                break;
+            if let Subject::Call(frame, _) = self.nodes[row].subject {
+                code.get_or_insert(&frame.code[..]);
+                if !frame.is_delegated {
+                    break;
+                }
             }
         }
-        storage::Place::all_at(
-            slot,
-            contracts.into_iter().map(Compiled::layout),
-            &self.preimages,
-        )
+
+        let layouts = contracts.into_iter().map(Compiled::layout);
+        let places = storage::Place::all_at(slot, layouts, &self.preimages).into_iter();
+        places
+            .map(|place| place.with_keys(code.unwrap_or_default(), &self.preimages))
+            .collect()
     }
 
     pub(super) fn add_read(&mut self, place: Place, read: (Address, U256, U256)) {

@@ -3,7 +3,8 @@
 
 use super::{
     condition::{condition_in, first_word, header, is_logical, on_one_line},
-    terms::last_write,
+    lookahead::fails_at_once,
+    terms::{Terms, last_write},
 };
 use crate::{
     Cause,
@@ -11,26 +12,22 @@ use crate::{
     artifacts::Compiled,
     code_map::{CodeMap, Span},
     coverage::runs::statements_around,
-    syntax::Syntax,
+    syntax::{Syntax, has_token, tokens},
 };
 use alloy::sol_types::{Revert, SolError as _};
 use praline_chain::evm::trace::{
     failed_run::Frame,
-    operations::{
-        GAP, Operation, Operations,
-        opcode::{self as op, OPCODE_INFO},
-    },
+    operations::{GAP, Operation, Operations, opcode as op},
 };
 
 /// The limit on the jumps that are searched, from the last one back.
 const JUMPS_MAX: usize = 2_000;
-/// The limit on the instructions that are followed on the side that a jump did not take.
-const LOOKAHEAD_MAX: usize = 600;
 
 /// The bytes before the text of `Error(string)`. Only longer errors can have a part that is copied.
 const TEXT_OFFSET: usize = 68;
 
 /// The frame in which a failure began, with what its stack trace has established.
+#[derive(Clone, Copy)]
 pub(crate) struct Site<'a> {
     pub(crate) frame: &'a Frame,
     pub(crate) operations: &'a Operations,
@@ -107,8 +104,15 @@ impl<'a> Site<'a> {
             let start: usize = self.operations.operand(last, 0).saturating_to();
             end = last_write(self.operations, end, &(start..start + 1))?.0;
         }
-        let jump = self.jumps_before(end).next()?;
+        let mut jump = self.jumps_before(end).next()?;
         let span = self.stack.last().filter(|span| !span.is_whole());
+        if span.is_none() && self.panic().is_none() {
+            // The compiler also checks the constants among the arguments of an error.
+            let is_idle = |jump: &usize| {
+                self.fails_either_way(*jump) && Terms::new(self).condition(*jump).is_constant
+            };
+            jump = self.jumps_before(end).take(8).find(|jump| !is_idle(jump))?;
+        }
         let around: Vec<_> = span.into_iter().flat_map(statements_around).collect();
         let statement = around
             .first()
@@ -136,11 +140,16 @@ impl<'a> Site<'a> {
     /// Returns whether a `require` or an `assert` can have made the frame's revert data.
     fn has_error_of(&self, check: &str) -> bool {
         let error = condition_in(check).map_or("", |condition| &check[condition.end..]);
+        let mut strings = tokens(error)
+            .filter(|(_, token)| token.starts_with(['"', '\'']))
+            .peekable();
         match self.cause {
-            Cause::Reason(reason) if error.contains(['"', '\'']) => error.contains(reason),
-            Cause::Reason(_) => error.contains(',') && !error.contains('('),
-            Cause::CustomError { name, .. } => error.contains(name),
-            Cause::Panic(_) => check.starts_with("assert"),
+            Cause::Reason(reason) if strings.peek().is_some() => {
+                strings.any(|(_, string)| string.contains(reason))
+            }
+            Cause::Reason(_) => has_token(error, &[","]) && !has_token(error, &["("]),
+            Cause::CustomError { name, .. } => has_token(error, &[name]),
+            Cause::Panic(_) => first_word(check) == "assert",
             _ => false,
         }
     }
@@ -203,7 +212,10 @@ impl<'a> Site<'a> {
         // Anything that runs between the guard and the revert may have made this jump.
         let is_direct = jump == last_jump
             && (!statement.contains('…') || guards().next().is_some_and(is_plain_assembly))
-            && revert.text().matches(['(', '?']).count() == 1;
+            && tokens(revert.text())
+                .filter(|(_, token)| matches!(*token, "(" | "?"))
+                .count()
+                == 1;
         Some(Decision {
             jump,
             condition: None,
@@ -234,9 +246,7 @@ impl<'a> Site<'a> {
         let Some(condition) = &decision.condition else {
             return parts;
         };
-        let is_compound = ["&&", "||", "?", "("]
-            .iter()
-            .any(|sign| condition.text().contains(sign));
+        let is_compound = has_token(condition.text(), &["&", "|", "?", "("]);
         for jump in self
             .jumps_before(decision.jump)
             .take_while(|_| is_compound)
@@ -259,17 +269,85 @@ impl<'a> Site<'a> {
         parts
     }
 
-    /// Returns whether the side that a jump did not take reverts without another decision.
-    pub(super) fn fails_either_way(&self, jump: usize) -> bool {
+    /// Returns the program counters at which a jump has gone on, and at which it has not.
+    pub(super) fn sides(&self, jump: usize) -> [usize; 2] {
         let jump = &self.operations.list[jump];
         let [target, condition] = [0, 1].map(|place| self.operations.operand(jump, place));
-        let start = if condition.is_zero() {
-            target.saturating_to()
-        } else {
-            jump.pc as usize + 1
+        let mut sides = [target.saturating_to(), jump.pc as usize + 1];
+        if condition.is_zero() {
+            sides.reverse();
+        }
+        sides
+    }
+
+    /// Returns whether the side that a jump did not take reverts without another decision.
+    pub(super) fn fails_either_way(&self, jump: usize) -> bool {
+        fails_at_once(&self.frame.code, self.sides(jump)[1])
+    }
+
+    /// Returns the `if` statements around a decision in its function, the innermost first.
+    pub(super) fn enclosing(&self, decision: &Decision<'a>) -> Vec<Decision<'a>> {
+        let Some(inner) = &decision.condition else {
+            return Vec::new();
         };
-        last_opcode_from(&self.frame.code, start)
-            .is_some_and(|last| matches!(last, op::REVERT | op::INVALID))
+
+        let mut found = Vec::new();
+        let mut end = decision.jump;
+        for guard in statements_around(inner).skip(1) {
+            if first_word(guard.text()) != "if" {
+                continue;
+            }
+            let Some(jump) = self.jump_of_guard(&guard, end) else {
+                break;
+            };
+            let side = if is_in_else(&guard, inner) {
+                " … else"
+            } else {
+                ""
+            };
+            found.push(Decision {
+                jump,
+                condition: condition_of(&guard),
+                statement: Some(on_one_line(header(guard.text())) + side),
+            });
+            end = jump;
+        }
+        found
+    }
+
+    /// Describes the comparison with this index, whose result the frame returns.
+    pub(super) fn returned_at(&self, comparison: usize) -> Decision<'a> {
+        let statement = self
+            .span_of(comparison)
+            .and_then(|span| statements_around(span).next());
+        Decision {
+            jump: comparison,
+            condition: None,
+            statement: statement
+                .filter(|statement| first_word(statement.text()) == "return")
+                .map(|statement| on_one_line(statement.text())),
+        }
+    }
+
+    /// Describes a jump that has chosen a result, as far as the source map is certain about it.
+    pub(super) fn choice_at(&self, jump: usize) -> Decision<'a> {
+        let statement = self
+            .span_of(jump)
+            .and_then(|span| statements_around(span).next());
+        let guard = statement.clone().filter(|statement| {
+            first_word(statement.text()) == "if" && self.is_jump_of(jump, statement)
+        });
+        let has_choice = |statement: &Span<'_>| {
+            self.span_of(jump)
+                .is_some_and(|span| is_logical(span.text()) && statement.contains(span))
+        };
+        Decision {
+            jump,
+            condition: guard.as_ref().and_then(condition_of),
+            statement: guard
+                .or(statement.filter(has_choice))
+                .map(|statement| on_one_line(header(statement.text()))),
+        }
     }
 }
 
@@ -298,34 +376,6 @@ pub(crate) fn has_own_error(frame: &Frame) -> bool {
     frame.operations.as_deref().and_then(is_constant) == Some(true)
 }
 
-/// Follows code through the jumps whose targets it pushes itself, up to its end or its next
-/// decision.
-fn last_opcode_from(code: &[u8], mut pc: usize) -> Option<u8> {
-    let mut stack = vec![None::<usize>; 64];
-    for _ in 0..LOOKAHEAD_MAX {
-        let (opcode, height) = (*code.get(pc)?, stack.len());
-        let info = OPCODE_INFO[usize::from(opcode)]?;
-        let lowest = height.checked_sub(info.inputs().into())?;
-        let data = code.get(pc + 1..pc + 1 + usize::from(info.immediate_size()))?;
-        pc += 1 + data.len();
-        match opcode {
-            op::PUSH1..=op::PUSH3 => stack.push(Some(
-                data.iter()
-                    .fold(0, |all, byte| all << 8 | usize::from(*byte)),
-            )),
-            op::DUP1..=op::DUP16 => stack.push(stack[lowest]),
-            op::SWAP1..=op::SWAP16 => stack.swap(lowest, height - 1),
-            op::JUMP => pc = stack.pop()??,
-            _ if opcode == op::JUMPI || info.is_terminating() => return Some(opcode),
-            _ => {
-                stack.truncate(lowest);
-                stack.resize(lowest + usize::from(info.outputs()), None);
-            }
-        }
-    }
-    None
-}
-
 /// Returns whether an `if` of assembly only stores an error and reverts.
 fn is_plain_assembly(guard: &Span<'_>) -> bool {
     let body = on_one_line(&guard.text()[header(guard.text()).len()..]);
@@ -341,19 +391,19 @@ fn condition_of<'a>(statement: &Span<'a>) -> Option<Span<'a>> {
     })
 }
 
+fn is_in_else(guard: &Span<'_>, inner: &Span<'_>) -> bool {
+    let syntax = Syntax::new(guard.text());
+    let keyword = syntax.tokens.get(syntax.find(syntax.all(), &["else"]));
+    keyword.is_some_and(|(at, _)| guard.bytes.start + at < inner.bytes.start)
+}
+
 /// Returns `if (a < b) revert Low();`, with an ellipsis for anything between the two.
 fn guarded_text(guard: &Span<'_>, revert: &Span<'_>) -> String {
     let (text, offset) = (guard.text(), revert.bytes.start - guard.bytes.start);
-    let (header, syntax) = (header(text), Syntax::new(text));
+    let header = header(text);
     let between = match &*on_one_line(text.get(header.len()..offset).unwrap_or_default()) {
         "" | "{" => "",
-        _ if syntax
-            .tokens
-            .get(syntax.find(syntax.all(), &["else"]))
-            .is_some_and(|(at, _)| *at < offset) =>
-        {
-            " … else"
-        }
+        _ if is_in_else(guard, revert) => " … else",
         _ => " …",
     };
     format!(

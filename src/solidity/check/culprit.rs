@@ -255,6 +255,32 @@ pub(crate) fn shortage(
     Some((check, shown))
 }
 
+/// Recognizes the compiler's checks around a call in a code without an artifact: that the called
+/// address has code, and that its result is long enough.
+pub(crate) fn failed_call(site: &Site<'_>) -> Option<Cause> {
+    if site.contract.is_some() || *site.cause != Cause::NoReason {
+        return None;
+    }
+
+    let condition =
+        Terms::new(site).condition(site.jumps_before(site.operations.list.len()).next()?);
+    if let (Kind::Read(op::EXTCODESIZE), Some((_, address))) =
+        (&condition.kind, site.frame.without_code)
+    {
+        return condition.value.is_zero().then_some(Cause::NoCode(address));
+    }
+
+    let (_, inner) = site.frame.last_call.as_ref()?;
+    let is_size = |input: &&Term| matches!(input.kind, Kind::Read(op::RETURNDATASIZE));
+    let compares_size = matches!(condition.operation().0, op::LT..=op::SGT)
+        && condition.inputs().iter().any(is_size);
+    (compares_size && inner.end == End::Success).then_some(Cause::InvalidReturnData {
+        address: inner.address?,
+        has_code: !inner.code.is_empty(),
+        bytes: inner.output.len(),
+    })
+}
+
 /// Explains a call that the dispatcher of an unknown code has compared with its functions in vain.
 pub(super) fn missing_function(site: &Site<'_>) -> Option<Check> {
     let selector = site

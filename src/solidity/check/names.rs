@@ -188,8 +188,8 @@ impl<'a, 'n> Names<'a, 'n> {
                 self.contracts.iter().map(|contract| contract.layout()),
                 &self.preimages,
             )
-            .iter()
-            .map(named)
+            .into_iter()
+            .map(|place| named(&place.with_keys(&self.site.frame.code, &self.preimages)))
             .collect()
         });
         let is_used = |variable: &&Named<'a>| {
@@ -230,7 +230,21 @@ impl<'a, 'n> Names<'a, 'n> {
             Some(_) => frame.input.get(4..)?,
             None => frame.code.get((*contract)?.creation_bytes()..)?,
         };
-        match entry.map(Item::params).filter(|params| !params.is_empty()) {
+        let mut published = Vec::new();
+        if let (None, Some(address)) = (contract, frame.address)
+            && let Some(called) = self.narrative.decoder.call(address, &frame.input, None)
+        {
+            published.extend(
+                called
+                    .arguments
+                    .into_iter()
+                    .flatten()
+                    .map(|argument| argument.param),
+            );
+        }
+
+        let params = entry.map_or(&published[..], Item::params);
+        match Some(params).filter(|params| !params.is_empty()) {
             Some(params) => field_at(params, data, offset, |index| {
                 format!("argument {}", index + 1)
             }),

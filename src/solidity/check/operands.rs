@@ -114,6 +114,13 @@ pub(super) fn of<'a>(
     all
 }
 
+/// Returns the operands of a comparison whose result is returned instead of tested.
+pub(super) fn of_result(site: &Site<'_>, result: &Rc<Term>) -> Vec<Operands> {
+    let mut all = Vec::new();
+    compared(site, result, None, 0, &mut all);
+    all
+}
+
 /// Returns `a` and `b` of an instruction that computes `a < b`, and whether it is signed.
 fn ordered(term: &Term) -> Option<([&Rc<Term>; 2], bool)> {
     match term.operation() {
@@ -124,7 +131,7 @@ fn ordered(term: &Term) -> Option<([&Rc<Term>; 2], bool)> {
     }
 }
 
-fn is_condition(term: &Term) -> bool {
+pub(super) fn is_condition(term: &Term) -> bool {
     matches!(term.operation().0, op::LT..=op::ISZERO)
 }
 

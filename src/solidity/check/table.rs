@@ -73,7 +73,7 @@ impl<'a, 'n> Table<'a, 'n> {
         }
     }
 
-    pub(super) fn into_check(mut self, decision: &Decision<'_>) -> Option<(Check, Presentation)> {
+    pub(super) fn into_check(mut self, decision: &Decision<'_>) -> (Check, Presentation) {
         self.add_returned_false();
         let names = self.surroundings.names;
         let values: Vec<_> = self
@@ -95,7 +95,7 @@ impl<'a, 'n> Table<'a, 'n> {
             values,
             is_truncated: self.is_truncated,
         };
-        (!check.values.is_empty()).then_some((check, self.presentation))
+        (check, self.presentation)
     }
 
     /// Adds the result of the last call if it is `false`, which a list that shows only the call's

@@ -6,7 +6,11 @@ use praline_chain::evm::trace::operations::{
     FORGOTTEN, GAP, Operation, Operations,
     opcode::{self as op},
 };
-use std::{collections::HashMap, ops::Range, rc::Rc};
+use std::{
+    collections::{HashMap, HashSet},
+    ops::Range,
+    rc::Rc,
+};
 
 /// The limits on the terms of an explanation, and on their nesting. A sum over a long loop has
 /// more.
@@ -83,6 +87,25 @@ impl Term {
 
     pub(super) fn bare(&self) -> &Self {
         self.layers().last().unwrap_or(self)
+    }
+
+    /// Returns the terms from which it was computed and that are not computed themselves, each once.
+    /// Masks are left out.
+    pub(super) fn inputs(&self) -> Vec<&Self> {
+        let mut waiting = vec![self];
+        let mut seen = HashSet::new();
+        let mut inputs = Vec::new();
+        while let Some(term) = waiting.pop() {
+            match &term.kind {
+                _ if !seen.insert(term.index) => {}
+                Kind::Computed(op::AND, _) if let Some(inner) = term.uncleaned() => {
+                    waiting.push(inner)
+                }
+                Kind::Computed(_, operands) => waiting.extend(operands.iter().map(AsRef::as_ref)),
+                _ => inputs.push(term),
+            }
+        }
+        inputs
     }
 
     /// Returns the bits of an operand on which some bits of this term depend. The optimizer takes a
@@ -216,6 +239,34 @@ impl<'a> Terms<'a> {
             term = Rc::clone(inner);
         }
         term
+    }
+
+    /// Returns the word at an offset of what a frame that has succeeded has returned.
+    pub(super) fn result(&mut self, offset: usize) -> Option<Rc<Term>> {
+        let Site {
+            operations, frame, ..
+        } = self.site;
+        let index = operations.list.len().checked_sub(1)?;
+        let last = &operations.list[index];
+        let word = frame.output.get(offset..)?.first_chunk::<32>()?;
+        if last.opcode != op::RETURN {
+            return None;
+        }
+
+        let mut term = Term {
+            index,
+            value: U256::from_be_bytes(*word),
+            kind: Kind::Plain,
+            is_constant: false,
+            bits: None,
+        };
+        let start = operations.operand(last, 0).saturating_to::<usize>();
+        Some(
+            match self.in_memory(start.checked_add(offset)?, &mut term) {
+                Some(stored) => self.term(stored, 0),
+                None => Rc::new(term),
+            },
+        )
     }
 
     fn term(&mut self, index: usize, depth: usize) -> Rc<Term> {

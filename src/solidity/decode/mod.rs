@@ -6,9 +6,10 @@
 //! 1. the contract's own, then those of the implementations behind it;
 //! 2. the one that the caller supplies;
 //! 3. all other known ones;
-//! 4. [`COMMON`].
+//! 4. [`COMMON`], and then the [`published`] functions and errors.
 
 mod proxy;
+pub(crate) mod published;
 #[cfg(test)]
 mod tests;
 pub(crate) mod text;
@@ -31,7 +32,7 @@ use praline_chain::{
 };
 use std::{cell::RefCell, rc::Rc, sync::LazyLock};
 
-/// The items that need no artifact.
+/// The most common items, which a tab knows too.
 const COMMON: &str = "\
 function transfer(address to, uint256 value) returns (bool)
 function transferFrom(address from, address to, uint256 value) returns (bool)
@@ -92,6 +93,14 @@ pub(crate) fn is_standard(code: &[u8], address: Option<Address>) -> bool {
     address == Some(CREATE2_DEPLOYER)
         || holder_behind(code).is_some()
         || (0..starts.min(code.len())).any(|start| proxy::in_code(&code[start..]).is_some())
+}
+
+/// Decodes an error that no artifact's ABI has. Assembly can raise any error that the sources
+/// declare, and the compiler does not list those.
+pub(crate) fn error_beyond_abis(contract: Option<&Compiled>, data: &[u8]) -> Option<Cause> {
+    let declared = contract.map(Compiled::declared_errors);
+    let mut abis = declared.into_iter().chain(published::declaring(data));
+    abis.find_map(|abi| abi.cause(data))
 }
 
 /// The state that a decoder reads. What cannot be read counts as empty.
@@ -166,6 +175,37 @@ pub struct Unit {
     pub symbol: Option<String>,
     /// The result of `decimals()`.
     pub decimals: Option<u8>,
+}
+
+impl Unit {
+    /// The inputs of the two getters.
+    #[doc(hidden)]
+    pub const GETTERS: [[u8; 4]; 2] = [SYMBOL, DECIMALS];
+
+    /// Reads a unit from the outputs that `call` returns for [`Self::GETTERS`].
+    #[doc(hidden)]
+    pub fn of(call: impl Fn(&[u8; 4]) -> Option<Bytes>) -> Self {
+        let get = |selector: [u8; 4]| {
+            let mut results = COMMON_ABI.function(&selector)?.results(&call(&selector)?)?;
+            Some(results.pop()?.value)
+        };
+        Self {
+            symbol: match get(SYMBOL) {
+                Some(Value::Text(symbol)) => Some(symbol),
+                _ => None,
+            },
+            decimals: match get(DECIMALS) {
+                Some(Value::Number(digits)) => digits.parse().ok(),
+                _ => None,
+            },
+        }
+    }
+
+    /// Returns whether both getters have responded.
+    #[doc(hidden)]
+    pub fn is_whole(&self) -> bool {
+        self.symbol.is_some() && self.decimals.is_some()
+    }
 }
 
 /// The creation of a contract.
@@ -297,21 +337,35 @@ impl<'a> Decoder<'a> {
 
     /// Asks a contract for its symbol and its decimals.
     pub fn unit(&self, address: Address) -> Unit {
-        let get = |selector: [u8; 4]| {
-            let output = self.accounts.call(address, &selector)?;
-            let mut results = COMMON_ABI.function(&selector)?.results(&output)?;
-            Some(results.pop()?.value)
-        };
-        Unit {
-            symbol: match get(SYMBOL) {
-                Some(Value::Text(symbol)) => Some(symbol),
-                _ => None,
-            },
-            decimals: match get(DECIMALS) {
-                Some(Value::Number(digits)) => digits.parse().ok(),
-                _ => None,
-            },
+        let local = Unit::of(|selector| self.accounts.call(address, selector));
+        if local.is_whole() {
+            return local;
         }
+        self.forked_unit(address).unwrap_or(local)
+    }
+
+    /// Returns the unit of a forked token, if [`Self::learn_units`] has found it.
+    pub(crate) fn forked_unit(&self, address: Address) -> Option<Unit> {
+        let network = self.project.network()?;
+        let unit = network.unit(address)?;
+        network
+            .has_code(address, &self.accounts.code(address))
+            .then_some(unit)
+    }
+
+    /// Finds the units of those addresses that are tokens of a forked network. This may wait for
+    /// that network, because a fork has only the slots that its executions have read.
+    pub(crate) fn learn_units(&self, addresses: impl Iterator<Item = Address>) {
+        let Some(network) = self.project.network() else {
+            return;
+        };
+        let is_new_token = |address: &Address| {
+            network.unit(*address).is_none()
+                && (self.resolve(*address).last_code.windows(4)).any(|bytes| bytes == SYMBOL)
+                && network.has_code(*address, &self.accounts.code(*address))
+        };
+        let tokens = addresses.filter(is_new_token);
+        network.learn_units(tokens.map(|token| (token, self.unit(token))).collect());
     }
 
     /// Returns the creation that a call is: one without a recipient, or one of the CREATE2 deployer.
@@ -349,6 +403,7 @@ impl<'a> Decoder<'a> {
             return Some(decoded(item, item.arguments(input)));
         }
         self.abis(None, self.project.declaring(input))
+            .chain(published::declaring(input))
             .find_map(|abi| {
                 let item = abi.function(input)?;
                 let arguments = item.arguments(input);
@@ -363,12 +418,12 @@ impl<'a> Decoder<'a> {
         if !matches!(plain, Cause::UnknownError(_)) {
             return plain;
         }
-        let custom = self.abis(of, self.project.declaring(data)).find_map(|abi| {
-            let error = abi.error(data)?;
-            let (name, arguments) = (error.name().to_owned(), error.arguments(data)?);
-            Some(Cause::CustomError { name, arguments })
-        });
-        custom.unwrap_or(plain)
+
+        let contract = of.and_then(|address| self.contract(address));
+        let mut abis = self.abis(of, self.project.declaring(data));
+        abis.find_map(|abi| abi.cause(data))
+            .or_else(|| error_beyond_abis(contract, data))
+            .unwrap_or(plain)
     }
 
     /// Decodes a log.

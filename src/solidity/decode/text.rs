@@ -148,7 +148,7 @@ impl<'a> Narrative<'a> {
     /// Returns the text of a stack trace, with names for the addresses in a custom error.
     pub fn failure(&self, trace: &StackTrace) -> String {
         let contract = trace.frames.first().and_then(|frame| frame.address);
-        trace.text_with(self.cause_text(&trace.cause, contract), "")
+        trace.text_with(self.cause_text(&trace.cause, contract))
     }
 
     /// Describes a cause. A token behind a proxy has its unit at the proxy's address.
@@ -161,7 +161,7 @@ impl<'a> Narrative<'a> {
             return cause.to_string();
         };
         let arguments = self.in_units(contract, &name, arguments);
-        let shown = Notation::Labelled(&|address| self.name(address)).list(&arguments);
+        let shown = Notation::Labelled(&|address| self.label(address)).list(&arguments);
         format!("reverted with {name}({shown})")
     }
 
@@ -258,11 +258,7 @@ impl<'a> Narrative<'a> {
             .filter_map(symbol)
             .collect();
         if marks.iter().collect::<BTreeSet<_>>().len() < addresses.len() {
-            let short = |text: String| format!("{}…{}", &text[..6], &text[38..]);
-            marks = addresses
-                .iter()
-                .map(|address| short(address.to_string()))
-                .collect();
+            marks = addresses.iter().copied().map(short).collect();
         }
         self.labels.extend(
             addresses
@@ -311,7 +307,32 @@ impl<'a> Narrative<'a> {
     }
 
     pub(crate) fn address(&self, address: Address) -> String {
-        self.name(address).unwrap_or_else(|| address.to_string())
+        self.label(address).unwrap_or_else(|| address.to_string())
+    }
+
+    /// Returns an address's name, or else what a forked token calls itself: `"WETH"@0xC02a…6Cc2`.
+    fn label(&self, address: Address) -> Option<String> {
+        self.name(address)
+            .or_else(|| Some(format!("{}{}", self.claimed_name(address)?, short(address))))
+    }
+
+    /// Returns what precedes the address of a forked token. Any contract can choose any symbol, so
+    /// it stands in quotes.
+    fn claimed_name(&self, address: Address) -> Option<String> {
+        let symbol = self.decoder.forked_unit(address)?.symbol?;
+        let is_shown = |sign: char| sign.is_ascii_alphanumeric() || "-.+_".contains(sign);
+        ((1..=SYMBOL_MAX).contains(&symbol.len()) && symbol.chars().all(is_shown))
+            .then(|| format!("\"{symbol}\"@"))
+    }
+
+    /// Names a call of a code that has no artifact: `"WETH"@0xC02aaA39…3C756Cc2.transfer`, with the
+    /// whole address.
+    pub(crate) fn frame_label(&self, address: Address, input: &[u8]) -> String {
+        let symbol = self.claimed_name(address).unwrap_or_default();
+        match self.decoder.call(address, input, None) {
+            Some(Decoded { name, .. }) => format!("{symbol}{address}.{}", crate::printable(&name)),
+            None => format!("{symbol}{address}"),
+        }
     }
 
     pub(crate) fn list(&self, arguments: &[Argument]) -> String {
@@ -333,6 +354,11 @@ pub(crate) fn is_amount(item: &str, param: &Param) -> bool {
     WITH_AMOUNTS.contains(&item)
         && param.ty == "uint256"
         && !["deadline", "nonce", "id"].iter().any(is_other)
+}
+
+fn short(address: Address) -> String {
+    let text = address.to_string();
+    format!("{}…{}", &text[..6], &text[38..])
 }
 
 fn is_plain(symbol: &str) -> bool {

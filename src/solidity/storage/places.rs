@@ -1,7 +1,7 @@
 //! Finds the variables in a slot. The slot of a mapping's entry or of an array's item derives from
 //! a hash, so the inputs of an execution's hashes lead back from the slot to a variable.
 
-use super::{Encoding, Layout, Type, Variable, constants::hash};
+use super::{Encoding, Layout, Type, Variable, constants::hash, keys};
 use crate::{Narrative, Value};
 use alloy::primitives::{B256, Bytes, U256, uint};
 use serde::Serialize;
@@ -107,6 +107,31 @@ impl<'a> Place<'a> {
             path: vec![Step::Text(name)],
             is_bare: true,
         }
+    }
+
+    /// Gives a bare slot of a code the keys that were hashed for it, as in `slot 4[Account 0]`.
+    #[must_use]
+    pub(crate) fn with_keys(mut self, code: &[u8], preimages: &Preimages) -> Self {
+        if !self.is_bare || !self.kind.label.is_empty() {
+            return self;
+        }
+
+        let entries = keys::entries(self.slot, code, preimages);
+        if let Some(outermost) = entries.first() {
+            self.path = Self::bare(outermost.mapping, None).path;
+        }
+        for entry in entries {
+            self.path.push(Step::Key {
+                key: B256::from(entry.key).into(),
+                kind: entry.key_type(),
+                mapping: entry.mapping,
+                constant: None,
+            });
+            if entry.offset > 0 {
+                self.path.push(Step::Text(format!("+{}", entry.offset)));
+            }
+        }
+        self
     }
 
     fn part(&self, step: Step<'a>, slot: U256, offset: usize, kind: &'a Type) -> Self {

@@ -11,20 +11,23 @@ import { id } from 'ethers';
 
 /** @typedef {Record<string, string>} Sources the texts by path */
 
-/** Reads a Solidity file with all that it imports. Packages are those that the file's directory has. */
-export function sourcesOf(/** @type {string} */ file) {
+/**
+ * Reads a Solidity file with all that it imports. Packages are those that the file's directory has.
+ * `main` names another file by its import path, and `packages` are searched first.
+ */
+export function sourcesOf(/** @type {string} */ file, main = basename(file), packages = []) {
   const { paths } = createRequire(file).resolve;
   /** @type {Sources} */
   const sources = {};
   const read = (/** @type {string} */ path) => {
     if (path in sources) return;
-    const places = [dirname(file), ...(paths(path) ?? [])].map((directory) => join(directory, path));
+    const places = [dirname(file), ...packages, ...(paths(path) ?? [])].map((directory) => join(directory, path));
     sources[path] = readFileSync(places.find((place) => existsSync(place)) ?? path, 'utf8');
     for (const [, imported] of sources[path].matchAll(/^import\s[^;]*?["']([^"']+)["']/gm)) {
       read(imported.startsWith('.') ? posix.join(posix.dirname(path), imported) : imported);
     }
   };
-  read(basename(file));
+  read(main);
   return sources;
 }
 

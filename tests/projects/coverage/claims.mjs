@@ -2,7 +2,7 @@
 // trace, the compiler's storage layout, the states of earlier blocks, and a build with probes.
 
 import assert from 'node:assert/strict';
-import { id, toBeHex, toQuantity } from 'ethers';
+import { id, solidityPackedKeccak256, toBeHex, toQuantity } from 'ethers';
 import { abiTypeOf, partOf, placeOf } from '../../../src/page/storage/places.js';
 import { squeezed } from './probes.mjs';
 
@@ -22,10 +22,22 @@ const follow = (values, path) =>
       : value.length;
   }, values);
 
+/** Computes the slot of a name such as `slot 4[Account 0]+1`. */
+export function slotOfKeys(name, addressOf) {
+  let slot = BigInt(/^slot (\w+)/.exec(name)[1]);
+  for (const [, key, offset = 0] of name.matchAll(/\[(.+?)\](?:\+(\d+))?/g)) {
+    const words = [BigInt(addressOf(key)), slot];
+    slot = BigInt(solidityPackedKeccak256(['uint256', 'uint256'], words)) + BigInt(offset);
+  }
+  return slot;
+}
+
 /** Returns how a variable is read from its slot's word. */
 function readerOf({ name, slot }, { layout, addressOf }) {
   const [isBare, low = 0, high = 255] =
-    /^slot \w+(?:, bits (\d+) to (\d+))?$|\(EIP-1967\)$/.exec(name) ?? [];
+    /^slot \w+(?:\[.*\](?:\+\d+)?)?(?:, bits (\d+) to (\d+))?$|\(EIP-1967\)$/.exec(name) ?? [];
+  if (isBare && name.includes('['))
+    assert.equal(slotOfKeys(name, addressOf), BigInt(slot), 'the keys lead to this slot');
   if (isBare) return (word) => BigInt.asUintN(high - low + 1, word >> BigInt(low));
   const roles = name.match(/(?<=\[)[A-Z_]+(?=\])/g) ?? [];
   const constants = new Map(roles.map((role) => [BigInt(id(role)), role]));

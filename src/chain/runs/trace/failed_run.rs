@@ -1,7 +1,8 @@
 //! Records the execution path that led to the failure of a transaction or a call, by executing it again.
 //!
 //! Of a frame's inner calls only the last one is kept, because a failure that travels up the stack comes from there.
-//! A run that records values also keeps the last few failures that a caller has caught.
+//! A run that records values also keeps the last few failures that a caller has caught, and the last
+//! calls that have returned a result.
 
 use super::{
     super::{
@@ -31,13 +32,20 @@ use revm::{
     },
     state::EvmState,
 };
-use std::ops::{Range, RangeInclusive};
+use std::{
+    collections::VecDeque,
+    ops::{Range, RangeInclusive},
+};
 
 pub use super::jumps::Position;
 
 /// The limits on the caught failures of a run, and on their size. `docs/contracts.md` states both.
 const CAUGHT_MAX: usize = 16;
 const CAUGHT_BYTES_MAX: usize = 16 << 20;
+/// The same for the calls that have succeeded. A result that decides a check is short.
+const RETURNED_MAX: usize = 64;
+const RETURNED_BYTES_MAX: usize = 8 << 20;
+const RESULT_BYTES: RangeInclusive<usize> = 32..=1_024;
 
 /// How a frame was called.
 #[doc(hidden)]
@@ -86,6 +94,9 @@ pub struct Frame {
     /// In the outermost frame, the failed frames that no chain of `last_call` leads to.
     #[doc(hidden)]
     pub caught: Vec<Frame>,
+    /// In the outermost frame, the last inner frames that have returned, with their operations.
+    #[doc(hidden)]
+    pub returned: Vec<Frame>,
     /// A frame that succeeded keeps no jumps.
     way: Way,
     last_step: LastStep,
@@ -119,6 +130,12 @@ impl Frame {
     /// Returns the stretches of code that ran without a jump, up to a position.
     pub fn path(&self, end: Position) -> impl DoubleEndedIterator<Item = RangeInclusive<u32>> {
         stretches(self.way.jumps.get(..end.jumps).unwrap_or_default(), end.pc)
+    }
+
+    /// Returns whether an outermost frame has failed, or is a batch with a failed item.
+    #[doc(hidden)]
+    pub fn has_failure(&self) -> bool {
+        self.end != End::Success || self.caught.iter().any(|frame| frame.invocation.is_item)
     }
 
     /// Turns the failed frame of a mocked address into that of its own code: the inner frame to which the call was
@@ -159,6 +176,8 @@ struct Recorder {
     frames: usize,
     /// The caught failures with their sizes.
     caught: Vec<(Frame, usize)>,
+    returned: VecDeque<(Frame, usize)>,
+    returned_bytes: usize,
     detail: Detail,
 }
 
@@ -195,6 +214,23 @@ impl Recorder {
         }
     }
 
+    /// Keeps the operations of a call that has succeeded, because its caller may test the result.
+    fn keep_result(&mut self, frame: &Frame, operations: Box<Operations>) {
+        let bytes = frame.bytes() + operations.bytes();
+        let kept = Frame {
+            operations: Some(operations),
+            ..frame.clone()
+        };
+        self.returned.push_back((kept, bytes));
+        self.returned_bytes += bytes;
+
+        while (self.returned.len() > RETURNED_MAX || self.returned_bytes > RETURNED_BYTES_MAX)
+            && let Some((_, bytes)) = self.returned.pop_front()
+        {
+            self.returned_bytes -= bytes;
+        }
+    }
+
     fn enter(&mut self, mut frame: Frame, gas: u64) {
         frame.invocation.numbers.start = self.frames;
         frame.invocation.gas = gas;
@@ -213,7 +249,7 @@ impl Recorder {
         frame.end = match SuccessOrHalt::<HaltReason>::from(result.result) {
             SuccessOrHalt::Success(_) => {
                 self.catch(frame.last_call.take());
-                (frame.way, frame.operations) = (Way::default(), None);
+                frame.way = Way::default();
                 End::Success
             }
             SuccessOrHalt::Halt(reason) => End::Halt(halt_message(&reason, frame.last_step)),
@@ -222,6 +258,7 @@ impl Recorder {
         if let Some(code) = unmocked {
             frame = frame.unmocked(code);
         }
+        let of_success = frame.operations.take_if(|_| frame.end == End::Success);
         frame.invocation.numbers.end = self.frames;
         self.bytes += frame.bytes();
         let Some(caller) = self.open.last_mut() else {
@@ -238,16 +275,25 @@ impl Recorder {
                 operations.add_call(to, &frame.input, &frame.output);
             }
         }
-        let earlier = caller.last_call.replace((caller.position, Box::new(frame)));
+        let position = caller.position;
+        if let Some(operations) = of_success
+            && frame.address.is_some()
+            && RESULT_BYTES.contains(&frame.output.len())
+        {
+            self.keep_result(&frame, operations);
+        }
+        let caller = self.open.last_mut();
+        let earlier =
+            caller.and_then(|caller| caller.last_call.replace((position, Box::new(frame))));
         self.bytes -= earlier.as_ref().map_or(0, |(_, frame)| frame.bytes());
         self.catch(earlier);
     }
 
-    fn into_failure(self) -> Option<Frame> {
+    fn into_root(self) -> Option<Frame> {
         let mut root = self.root?;
         root.caught = self.caught.into_iter().map(|(frame, _)| frame).collect();
-        (root.end != End::Success || root.caught.iter().any(|frame| frame.invocation.is_item))
-            .then_some(root)
+        root.returned = self.returned.into_iter().map(|(frame, _)| frame).collect();
+        Some(root)
     }
 
     fn note_balance(&mut self, result: &InterpreterResult, payer: Address, state: &EvmState) {
@@ -369,12 +415,23 @@ pub fn of_transaction_with(
     index: usize,
     limits: TraceLimits<'_>,
 ) -> Result<Option<Frame>, TraceError> {
+    Ok(run_transaction(detail, block, index, limits)?.filter(Frame::has_failure))
+}
+
+/// Returns the outermost frame of a block's transaction, also if it succeeded.
+#[doc(hidden)]
+pub fn run_transaction(
+    detail: Detail,
+    block: &TracedBlock<'_>,
+    index: usize,
+    limits: TraceLimits<'_>,
+) -> Result<Option<Frame>, TraceError> {
     let mut replay = Replay::new(block)?;
     replay.advance(block, index, limits)?;
     limits.stopwatch.restart();
     let limited = LimitedInspector::new(Recorder::new(detail), limits, 0);
     let (_, limited) = replay.inspect(block.transaction(index)?, limited)?;
-    Ok(limited.tracer.into_failure())
+    Ok(limited.tracer.into_root())
 }
 
 /// Returns the outermost frame of a call, or `None` if it succeeds.
@@ -394,7 +451,18 @@ pub fn of_call_with(
     call: &TracedCall,
     limits: TraceLimits<'_>,
 ) -> Result<Option<Frame>, TraceError> {
-    Ok(record_call(context, call, Recorder::new(detail), limits)?.into_failure())
+    Ok(run_call(detail, context, call, limits)?.filter(Frame::has_failure))
+}
+
+/// Returns the outermost frame of a call, also if it succeeds.
+#[doc(hidden)]
+pub fn run_call(
+    detail: Detail,
+    context: &CallContext<'_>,
+    call: &TracedCall,
+    limits: TraceLimits<'_>,
+) -> Result<Option<Frame>, TraceError> {
+    Ok(record_call(context, call, Recorder::new(detail), limits)?.into_root())
 }
 
 /// Runs a call with a recorder, and returns that.
