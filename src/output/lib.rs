@@ -12,6 +12,7 @@ mod following;
 mod log_file;
 mod printer;
 mod private_file;
+mod queue;
 mod style;
 mod time;
 

@@ -9,6 +9,7 @@ use super::{
     clean::printable,
     folding::{Folding, RecentFailures},
     log_file::LogFile,
+    queue,
     style::{Mark, Style},
     time::rfc_3339,
 };
@@ -19,8 +20,8 @@ use std::{
     path::Path,
     sync::{
         Arc,
-        atomic::{AtomicU64, Ordering},
-        mpsc::{Receiver, Sender, channel},
+        atomic::{AtomicBool, AtomicU64, Ordering},
+        mpsc::{Sender, channel},
     },
     thread,
     time::{Duration, Instant, SystemTime, UNIX_EPOCH},
@@ -83,7 +84,7 @@ pub struct Printer {
     format: Format,
     style: Style,
     /// The two budgets bound it. A bounded channel would allocate all its slots at once.
-    queue: Sender<Job>,
+    queue: queue::Sender<Job>,
     writer: Option<thread::Thread>,
     lines: ByteBudget,
     bytes: ByteBudget,
@@ -91,6 +92,8 @@ pub struct Printer {
     dropped: Arc<AtomicU64>,
     /// How many of the dropped lines a warning has named.
     reported: Arc<AtomicU64>,
+    /// Whether it has said how to get the sources of forked contracts.
+    has_hinted: Arc<AtomicBool>,
     /// Whether only the file receives lines.
     is_muted: bool,
 }
@@ -141,12 +144,12 @@ impl Printer {
         stderr: impl Write + Send + 'static,
         file: Option<Box<dyn Write + Send>>,
     ) -> Self {
-        let (queue, jobs) = channel();
+        let (queue, jobs) = queue::channel();
         let dropped = Arc::new(AtomicU64::new(0));
         // Without the thread there is no output, and the node still works.
         let writer = thread::Builder::new()
             .name("printer".to_owned())
-            .spawn(move || write_all(&jobs, style, stdout, stderr, file));
+            .spawn(move || write_all(jobs, style, stdout, stderr, file));
         Self {
             format,
             style,
@@ -157,6 +160,7 @@ impl Printer {
             sent: Arc::default(),
             dropped,
             reported: Arc::default(),
+            has_hinted: Arc::default(),
             is_muted: false,
         }
     }
@@ -180,6 +184,25 @@ impl Printer {
     pub fn print(&self, target: Target, text: impl Into<String>) {
         self.send(text.into(), |text| Job::Line(target, text));
         self.hurry();
+    }
+
+    /// Returns a printer whose lines appear before all that are printed from now on. Those wait
+    /// until it is dropped.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn reserve(&self) -> Self {
+        Self {
+            queue: self.queue.reserve(),
+            ..self.clone()
+        }
+    }
+
+    /// Says how to get the sources of forked contracts, only the first time.
+    #[doc(hidden)]
+    pub fn hint_at_sources(&self) {
+        if !self.has_hinted.swap(true, Ordering::Relaxed) {
+            self.text(praline_rpc::SOURCES_HINT);
+        }
     }
 
     /// Prints a line at once, and only to standard output.
@@ -229,7 +252,7 @@ impl Printer {
         let text = printable(text);
         if let Some(room) = self.lines.reserve(1).zip(self.bytes.reserve(text.len())) {
             // Without the thread there is no output.
-            let _ = self.queue.send(job(Text { text, _room: room }));
+            self.queue.send(job(Text { text, _room: room }));
         } else {
             self.dropped.fetch_add(1, Ordering::Relaxed);
         }
@@ -305,7 +328,7 @@ impl Printer {
         self.warn_of_gap();
         let (done, written) = channel();
         let has_room = self.lines.reserve(1).is_some();
-        if has_room && self.queue.send(Job::Flush(done)).is_ok() {
+        if has_room && self.queue.send(Job::Flush(done)) {
             self.hurry();
             // The output may have no reader.
             let _ = written.recv_timeout(limit);
@@ -314,7 +337,7 @@ impl Printer {
 }
 
 fn write_all(
-    jobs: &Receiver<Job>,
+    mut jobs: queue::Receiver<Job>,
     style: Style,
     mut stdout: impl Write,
     mut stderr: impl Write,
@@ -324,7 +347,7 @@ fn write_all(
     let mut folding = Folding::new(style);
     let mut failures = RecentFailures::default();
     let (mut burst, mut idle_since) = (Burst::default(), Instant::now());
-    while let Ok(first) = jobs.recv() {
+    while let Some(first) = jobs.recv() {
         let should_gather = burst.count_write(idle_since.elapsed());
         let mut next = Some(first);
         while let Some(job) = next.take() {
@@ -364,7 +387,7 @@ fn write_all(
                 }
             }
             if batch.len() < BATCH_BYTES_MAX {
-                next = jobs.try_recv().ok();
+                next = jobs.try_recv();
             }
         }
         let has_more = batch.len() >= BATCH_BYTES_MAX;

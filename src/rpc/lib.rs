@@ -57,6 +57,8 @@ pub use fuzz::body as fuzz_body;
 #[doc(hidden)]
 pub use fuzz::{dump as fuzz_dump, execution as fuzz_execution};
 pub use praline_solidity::ContractNames;
+#[doc(hidden)]
+pub use protocol::format::solidity::SOURCES_HINT;
 pub use protocol::{
     error::{ErrorProfile, Failures, UNAUTHORIZED},
     format::tree_text::tree_text,

@@ -30,8 +30,15 @@ pub(super) fn run(flags: &TraceFlags, printer: &Printer) -> Result<(), CliError>
                 "\n{}",
                 failure["text"].as_str().unwrap_or_default()
             ));
-            if let Some(check) = failure["check"]["text"].as_str() {
-                printer.text(check.to_owned());
+            let branches = ["enclosedBy", "decidedBy"].map(|key| failure[key].as_array());
+            let checks = [&failure["check"]]
+                .into_iter()
+                .chain(branches.into_iter().flatten().flatten());
+            for text in checks.filter_map(|check| check["text"].as_str()) {
+                printer.text(text);
+            }
+            if let Some(hint) = failure["hint"].as_str() {
+                printer.text(hint);
             }
         }
         Ok::<_, RequestError>(())

@@ -161,6 +161,19 @@ impl Narrator for NodeOutput {
         })
     }
 
+    fn reserve(&self) -> Option<Arc<dyn Narrator>> {
+        // Whether the lines appear is decided now, as their place is.
+        Some(Arc::new(Self {
+            printer: self.printer.reserve(),
+            is_muted: Arc::new(self.is_muted.load(Relaxed).into()),
+            ..self.clone()
+        }))
+    }
+
+    fn lacks_sources(&self) {
+        self.print(|printer, _| printer.hint_at_sources());
+    }
+
     fn set_muted(&self, is_muted: bool) {
         self.is_muted.store(is_muted, Relaxed);
     }

@@ -4,11 +4,11 @@ use super::{ganache, ganache6};
 use crate::{
     context::{
         call::Call,
-        failures::shown_cause,
+        failures::{names_cause, shown_cause},
         traces::{on_state, run_traced, with_block},
     },
     protocol::{
-        error::{ErrorProfile, Failures, RpcError},
+        error::{Failures, RpcError},
         like::Like,
     },
 };
@@ -134,12 +134,11 @@ fn report(
         Failures::AsGanache => ganache::errors::runtime_error(Some(hash), &failure),
         Failures::AsHardhat | Failures::InReceipts => RpcError::failed(&failure),
     };
-    if node.errors == ErrorProfile::Hardhat
-        && node.contracts.may_know()
+    if names_cause(call)
         && let Ok(Some(frame)) = failed_run::of_transaction(block, index, limits)
     {
         let trace = explain(&frame, &call.lookup().project(view));
-        return Err(error.explained(shown_cause(call, &trace), None));
+        return Err(error.inferring(shown_cause(call, &trace)));
     }
     Err(error)
 }

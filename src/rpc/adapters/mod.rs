@@ -65,6 +65,7 @@ impl Node {
         (self.like, self.errors) = (like, errors);
         self.conventions = persona_of(&self).conventions;
         self.conventions.locates_failures = errors == ErrorProfile::Ganache;
+        self.conventions.infers_causes = errors == ErrorProfile::Hardhat;
         self
     }
 }

@@ -5,9 +5,9 @@ use super::{
     access::Access,
     attempt::CallKey,
     caller::Caller,
-    contracts::{Lookup, live::Patience},
-    quota::Quota,
-    report::printer::ExecutionPrinter,
+    contracts::{Lookup, answers::Patience},
+    quota::{Quota, threads_of_connection},
+    report::{narration::local_view, printer::ExecutionPrinter},
     steps::WriteAllowance,
     work::CancelOnDrop,
 };
@@ -78,6 +78,8 @@ pub(crate) struct Call {
     retry: Option<RetryInput>,
     /// What all reads of this call see, from the first one on; see [`Self::pinned`].
     pin: Option<Arc<OnceCell<Source>>>,
+    /// The time of its reads in Unix milliseconds, if it is [captured](Self::captured).
+    captured_ms: Option<u64>,
     patience: Option<Patience>,
 }
 
@@ -113,6 +115,7 @@ impl Call {
             missing: None,
             retry: None,
             pin: None,
+            captured_ms: None,
             patience: context.node.contracts.patience(),
         };
         let guard = CancelOnDrop(call.cancel.clone());
@@ -138,6 +141,7 @@ impl Call {
             missing: None,
             retry: None,
             pin: None,
+            captured_ms: None,
             patience: context.node.contracts.patience(),
         }
     }
@@ -149,7 +153,7 @@ impl Call {
 
     /// Returns what looks up contracts for this call.
     pub(crate) fn lookup(&self) -> Lookup {
-        Lookup::new(&self.node.contracts, self.patience.clone())
+        Lookup::on(self, self.patience.clone())
     }
 
     /// Returns whether the caller may read the names and sources of contracts.
@@ -238,6 +242,40 @@ impl Call {
         }
     }
 
+    /// Returns a copy of this call that sees the present chain and time for as long as it lives. Its
+    /// work outlives the call, and does not take the threads of the call's connection.
+    pub(crate) async fn captured(&self) -> Result<Self, RpcError> {
+        let mut captured = Self {
+            cancel: CancelFlag::within(&self.caller.quota.node_limits),
+            missing: self.missing.as_ref().map(|_| MissingFacts::default()),
+            pin: Some(self.pin.clone().unwrap_or_default()),
+            captured_ms: Some(self.backend.now_ms()),
+            ..self.clone()
+        };
+        captured.source().await?;
+
+        let caller = &mut captured.caller;
+        caller.threads = threads_of_connection(&self.node.limits);
+        caller.attempt = None;
+        caller.session = None;
+        caller.gathered = None;
+        Ok(captured)
+    }
+
+    /// Returns the time at which this call was captured, in Unix milliseconds.
+    pub(crate) fn captured_ms(&self) -> Option<u64> {
+        self.captured_ms
+    }
+
+    /// Returns a view that waits for no quorum and fetches no facts: that of the pinned chain, or
+    /// else of this node's newest one.
+    pub(crate) fn local_view(&self) -> View {
+        match self.pin.as_ref().and_then(|pin| pin.get()).cloned() {
+            Some((chain, archive)) => View::new(chain, archive, self.now_ms()),
+            None => local_view(self),
+        }
+    }
+
     /// Runs a read that changes nothing. If a revert or pruning has come between its steps, it runs once more, pinned.
     pub(crate) async fn in_one_view<T, F: Future<Output = Result<T, RpcError>>>(
         &self,
@@ -272,7 +310,9 @@ impl Call {
     /// Returns the time of this call's reads, in Unix milliseconds.
     pub(crate) fn now_ms(&self) -> u64 {
         let earlier = self.retry.as_ref().and_then(RetryInput::now_ms);
-        earlier.unwrap_or_else(|| self.backend.now_ms())
+        earlier
+            .or(self.captured_ms)
+            .unwrap_or_else(|| self.backend.now_ms())
     }
 
     async fn source(&self) -> Result<Source, RpcError> {

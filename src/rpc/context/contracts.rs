@@ -11,15 +11,20 @@
 //! They come from the compiler's directories, from what the cluster has [`remembered`], and on a fork from a Sourcify
 //! ([`live`]). The [`keeper`] copies from the first to the second.
 
+pub(crate) mod answers;
 pub(crate) mod creations;
 pub(crate) mod keeper;
 pub(crate) mod live;
+pub(crate) mod network;
 pub(crate) mod remembered;
 
+use super::Context;
 use alloy::primitives::Address;
+use answers::Patience;
 use creations::{Creation, Creations};
 use keeper::Inbox;
-use live::{Live, Patience};
+use live::Live;
+use network::{Network, Units};
 use parking_lot::Mutex;
 use praline_chain::{archive::Archive, view::View};
 use praline_replica::api::Backend;
@@ -179,6 +184,8 @@ impl Contracts {
 pub(crate) struct Lookup {
     contracts: Arc<Contracts>,
     patience: Patience,
+    /// What asks the network of a fork about its tokens.
+    provider: Option<(Arc<dyn Backend>, Units)>,
 }
 
 impl Lookup {
@@ -186,12 +193,35 @@ impl Lookup {
         Self {
             contracts: Arc::clone(contracts),
             patience: patience.unwrap_or_default(),
+            provider: None,
+        }
+    }
+
+    /// Returns a lookup that also knows the network which a context's chain forks.
+    pub(crate) fn on(context: &Context, patience: Option<Patience>) -> Self {
+        Self {
+            provider: Some((Arc::clone(&context.backend), context.node.units.clone())),
+            ..Self::new(&context.node.contracts, patience)
         }
     }
 
     /// Returns the known contracts, with those at the addresses of a chain.
     pub(crate) fn project(&self, view: &View) -> Project {
-        let project = self.contracts.patient_project(Arc::clone(&self.patience));
+        let mut project = self.contracts.patient_project(Arc::clone(&self.patience));
+        // The constant keeps this out of the node for tabs, whose stack traces have no values.
+        if cfg!(feature = "server")
+            && let Some(fork) = view.chain().fork()
+            && let Some((backend, units)) = self.provider.clone()
+        {
+            project = project.on_fork_of(Network {
+                chain: backend.local(),
+                fork: fork.point(),
+                backend,
+                units,
+                has_sources: self.contracts.has_sourcify(),
+            });
+        }
+
         let (contracts, view, found) = (
             Arc::clone(&self.contracts),
             view.clone(),

@@ -1,20 +1,23 @@
 //! Finds out why a call or a transaction failed by executing it again, so successful executions pay no overhead.
 
 use super::{
-    Context,
     call::Call,
     execution::{at, call_gas},
-    host::random,
     meter,
     report::{
-        kept_failures::{FailedCall, FailureId, KeptContext},
-        narration::{debug_link, explanation, local_view, names_in},
+        explanations::{self, Failure},
+        kept_failures::KeptContext,
+        narration::names_in,
     },
     traces::{find_transaction, run_traced, with_block},
     writers::{Start, Writers, version_at},
 };
-use crate::protocol::error::RpcError;
-use alloy::{consensus::Transaction as _, eips::BlockId, primitives::B256};
+use crate::protocol::error::{Explanation, RpcError};
+use alloy::{
+    consensus::Transaction as _,
+    eips::BlockId,
+    primitives::{B256, Bytes},
+};
 use praline_chain::{
     block::BlockRecord,
     command::Write,
@@ -23,7 +26,7 @@ use praline_chain::{
         call::call_with_console,
         trace::{
             self, TracedCall, batches,
-            failed_run::{self, Detail, End},
+            failed_run::{self, Detail, End, Frame},
         },
     },
     view::View,
@@ -34,11 +37,30 @@ use std::sync::Arc;
 /// Whether a failed check is explained. The constant keeps that code out of the node for tabs.
 const HAS_VALUES: bool = cfg!(feature = "server");
 
-fn detail(with_values: bool) -> Detail {
-    if HAS_VALUES && with_values {
-        Detail::Values
-    } else {
-        Detail::Path
+const PART_FAILED: &str = "a call has failed";
+
+/// How much of a run is explained.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Depth {
+    Stack,
+    /// Also the values that decided its failure, and the failed items of a batch.
+    Values,
+    /// Also the failures that it has caught, even if it has succeeded.
+    Caught,
+}
+
+impl Depth {
+    fn detail(self) -> Detail {
+        if HAS_VALUES && self != Self::Stack {
+            Detail::Values
+        } else {
+            Detail::Path
+        }
+    }
+
+    /// Returns whether an outermost frame has something to explain.
+    pub(crate) fn concerns(self, root: &Frame) -> bool {
+        root.has_failure() || (self == Self::Caught && !root.caught.is_empty())
     }
 }
 
@@ -53,32 +75,29 @@ pub(crate) fn may_have_failure(block: &BlockRecord, index: usize) -> bool {
 pub(crate) async fn of_transaction(
     call: &Call,
     hash: B256,
-    with_values: bool,
+    depth: Depth,
 ) -> Result<Option<StackTrace>, RpcError> {
-    let (lookup, own) = (call.lookup(), Arc::clone(&call.context));
+    let own = call.clone();
     run_traced(call, None, move |view, limits, _| {
         let (record, index) = find_transaction(view, hash, limits)?;
-        if !may_have_failure(&record, index) {
+        if depth != Depth::Caught && !may_have_failure(&record, index) {
             return Ok(None);
         }
         let frame = with_block(view, &record, |block| {
-            Ok(failed_run::of_transaction_with(
-                detail(with_values),
+            Ok(failed_run::run_transaction(
+                depth.detail(),
                 block,
                 index,
                 limits,
             )?)
         })?;
-        let Some(frame) = frame else { return Ok(None) };
+        let Some(frame) = frame.filter(|frame| depth.concerns(frame)) else {
+            return Ok(None);
+        };
+
         let writers = Writers::new(view, limits, Start::Transaction(&record, index));
-        trace_of(
-            &own,
-            &frame,
-            &lookup.project(view),
-            Some(record.hash),
-            writers,
-        )
-        .map(Some)
+        let project = own.lookup().project(view);
+        trace_of(&own, &frame, &project, Some(record.hash), writers, depth).map(Some)
     })
     .await
 }
@@ -88,22 +107,26 @@ pub(crate) async fn of_call(
     call: &Call,
     traced: Arc<TracedCall>,
     id: BlockId,
-    with_values: bool,
+    depth: Depth,
 ) -> Result<Option<(StackTrace, KeptContext)>, RpcError> {
-    let (lookup, own) = (call.lookup(), Arc::clone(&call.context));
+    let own = call.clone();
     let call_gas = call_gas(call, traced.request.gas);
     run_traced(call, None, move |view, limits, _| {
         at(view, id, call_gas, |context| {
             let version = version_at(view, id);
             let (frame, kept) = KeptContext::record(view, version, context, |context| {
-                failed_run::of_call_with(detail(with_values), context, &traced, limits)
+                failed_run::run_call(depth.detail(), context, &traced, limits)
             });
-            let Some(frame) = frame? else { return Ok(None) };
+            let Some(frame) = frame?.filter(|frame| depth.concerns(frame)) else {
+                return Ok(None);
+            };
+
             let writers = Writers::new(view, limits, Start::Call(&traced, version));
-            let is_older = with_values && version != Some(view.chain().version());
+            let is_older = depth != Depth::Stack && version != Some(view.chain().version());
             let block = is_older.then(|| Some(view.block(id).ok()??.hash)).flatten();
+            let project = own.lookup().project(view);
             Ok(Some((
-                trace_of(&own, &frame, &lookup.project(view), block, writers)?,
+                trace_of(&own, &frame, &project, block, writers, depth)?,
                 kept,
             )))
         })
@@ -112,36 +135,52 @@ pub(crate) async fn of_call(
 }
 
 /// Returns the stack trace of a frame, with its values if they were recorded. Their names are those
-/// after a block, and come from the local state, so that a fork fetches nothing for them.
+/// after a block, and come from the local state, so that a fork fetches no facts for them.
 fn trace_of(
-    context: &Context,
-    frame: &failed_run::Frame,
+    call: &Call,
+    frame: &Frame,
     project: &Project,
     block: Option<B256>,
     writers: Writers<'_>,
+    depth: Depth,
 ) -> Result<StackTrace, RpcError> {
     if !HAS_VALUES || (frame.operations.is_none() && frame.end != End::Success) {
         return Ok(explain(frame, project));
     }
-    names_in(context, &local_view(context), project, block, |names| {
-        Ok(writers.explain(frame, project, names))
+    names_in(call, &call.local_view(), project, block, |names| {
+        Ok(writers.explain(frame, project, names, depth == Depth::Caught))
     })
 }
 
-/// Measures a call that failed with `error`, and prints and keeps its stack trace. Returns the
-/// error with its cause.
+/// Measures a call that failed with `error`, and begins to explain it. The call waits for that only
+/// if its error names the cause.
 pub(crate) async fn report_call(
     call: &Call,
     traced: Arc<TracedCall>,
     id: BlockId,
-    error: RpcError,
+    mut error: RpcError,
 ) -> RpcError {
     let Some(data) = error.failure_data().filter(|_| call.explains_failures()) else {
         return error;
     };
     meter::count_call(call, &traced, id, true).await;
-    match report_failure(call, traced, id, &data).await {
-        Some((trace, logged)) => error.explained(shown_cause(call, &trace), logged),
+
+    let explanation = report_failure(call, Arc::clone(&traced), id, data.clone()).await;
+    if names_cause(call) {
+        let cause = if let Some(explanation) = explanation.clone() {
+            let explained = explanation.finished().await;
+            explained.map(|explained| shown_cause(call, &explained.trace))
+        } else {
+            let found = of_call(call, traced, id, Depth::Stack).await.ok().flatten();
+            let same = found.filter(|(trace, _)| trace.data == data);
+            same.map(|(trace, _)| shown_cause(call, &trace))
+        };
+        if let Some(cause) = cause {
+            error = error.inferring(cause);
+        }
+    }
+    match explanation {
+        Some(explanation) => error.explained_by(explanation),
         None => error,
     }
 }
@@ -172,68 +211,70 @@ pub(crate) async fn report_sequence(call: &Call, mut failures: Failures, id: Blo
     for (traced, data) in failures.calls {
         let traced = Arc::new(traced);
         meter::count_call(call, &traced, id, true).await;
-        let reported = report_failure(call, traced, id, &data).await;
-        if let (Some(narrator), Some((_, Some(text)))) = (&call.printer().narrator, reported) {
-            narrator.explained(call.method, "[…]", "a call has failed", &text);
-        }
+        let explanation = report_failure(call, traced, id, data).await;
+        print_inside_success(call, explanation, PART_FAILED.to_owned()).await;
     }
 }
 
 /// Reports the failed items of a batch, such as the reads that wagmi sends through Multicall3.
 pub(crate) async fn report_items(call: &Call, traced: Arc<TracedCall>, id: BlockId) {
-    if call.printer().prints_failures()
-        && let Some((_, Some(text))) = report_failure(call, traced, id, &[]).await
-        && let Some(narrator) = &call.printer().narrator
-    {
-        narrator.explained(call.method, "[…]", "a call has failed", &text);
+    if call.printer().prints_failures() {
+        let explanation = report_failure(call, traced, id, Bytes::new()).await;
+        print_inside_success(call, explanation, PART_FAILED.to_owned()).await;
     }
 }
 
-/// Returns the stack trace of a call that has returned `data`, with the text that is still to be logged.
+/// Prints a failure inside a request that succeeds, which the log of requests would not show.
+pub(crate) async fn print_inside_success(
+    call: &Call,
+    explanation: Option<Explanation>,
+    message: String,
+) {
+    if let Some(explanation) = explanation
+        && let Some(narrator) = &call.context.printer.narrator
+    {
+        let method = call.method;
+        explanations::print_when_finished(call, narrator, explanation, move |narrator, text| {
+            if let Some(text) = text {
+                narrator.explained(method, "[…]", &message, text);
+            }
+        })
+        .await;
+    }
+}
+
+/// Begins to explain a call that has returned `data`, unless the call is left out of the log.
 async fn report_failure(
     call: &Call,
     traced: Arc<TracedCall>,
-    id: BlockId,
-    data: &[u8],
-) -> Option<(Arc<StackTrace>, Option<String>)> {
-    // The chain may have changed between the two runs.
-    let found = of_call(
+    block: BlockId,
+    data: Bytes,
+) -> Option<Explanation> {
+    if !call.is_reported() {
+        return None;
+    }
+    explanations::begin(
         call,
-        Arc::clone(&traced),
-        id,
-        call.printer().prints_failures(),
+        Failure {
+            traced,
+            block,
+            data,
+        },
     )
     .await
-    .ok()?;
-    let (trace, context) = found.filter(|(trace, _)| trace.data[..] == *data)?;
-    let trace = Arc::new(trace);
-    let failed = Arc::new(FailedCall {
-        method: call.method,
-        chain: call.chain_name().map(str::to_owned),
-        at_ms: call.backend.now_ms(),
-        call: Arc::clone(&traced),
-        context,
-        archive: Arc::downgrade(call.backend.archive()),
-        trace: Arc::clone(&trace),
-    });
-    let kept = call.printer().failed_calls.add(&failed, |earlier| {
-        earlier.inspect(|id| call.node.kept_failures.remove(*id));
-        let id = earlier.or_else(|| random(&*call.node.host).ok().map(FailureId::new))?;
-        // A node in a tab builds no call trees.
-        (cfg!(feature = "server") && call.node.kept_failures.add(id, &failed)).then_some(id)
-    });
-    let link = kept.map(|id| debug_link(call, format_args!("failure/{id}")));
-    let logged = explanation(call, traced, &trace, link.unwrap_or_default()).await;
-    Some((trace, logged))
+}
+
+/// Returns whether the errors of calls name the causes that the artifacts give.
+pub(crate) fn names_cause(call: &Call) -> bool {
+    call.node.conventions.infers_causes && call.node.contracts.may_know()
 }
 
 /// Returns the cause for the caller's error. Without the right to names, it is what the data alone says.
-pub(crate) fn shown_cause(call: &Call, trace: &StackTrace) -> Option<Cause> {
-    // Whether the node prints must not change an error.
-    call.node.contracts.may_know().then(|| match &trace.cause {
+pub(crate) fn shown_cause(call: &Call, trace: &StackTrace) -> Cause {
+    match trace.cause_by_abis() {
         Cause::CustomError { .. } if !call.may_read_names() => Cause::of_revert(&trace.data),
-        cause => cause.clone(),
-    })
+        cause => cause,
+    }
 }
 
 /// Returns the call that estimates a write's gas, if it has no limit and its failure is reported.

@@ -2,11 +2,14 @@
 
 use super::{
     access::Policy,
-    contracts::Contracts,
+    contracts::{Contracts, network::Units},
     host::Host,
     journal::Journal,
     meter::Meter,
-    report::{kept_failures::KeptFailures, request_log::OnRequest, usage::Usage},
+    report::{
+        explanations::ExplanationPlaces, kept_failures::KeptFailures, request_log::OnRequest,
+        usage::Usage,
+    },
     rules::Rules,
     work::Workers,
 };
@@ -68,6 +71,9 @@ pub(crate) struct Node {
     /// The replays of the last traced blocks.
     pub(crate) replays: Arc<KeptReplays>,
     pub(crate) kept_failures: KeptFailures,
+    pub(crate) explanation_places: ExplanationPlaces,
+    /// The symbols and decimals of forked tokens.
+    pub(crate) units: Units,
     /// The recent events, for the sockets of gateways.
     pub(crate) journal: Journal,
     /// The last signed transactions whose hashes this member has returned, the newest first.
@@ -110,6 +116,8 @@ impl Node {
         Self {
             workers: Workers::new(Arc::clone(&host), &limits),
             journal: Journal::new(limits.filter_bytes / 4),
+            units: Units::new(&host),
+            explanation_places: ExplanationPlaces::default(),
             limits,
             host,
             policy: Policy::default(),

@@ -14,7 +14,7 @@ use praline_chain::{
 use praline_solidity::{
     Narrative, Project, StackTrace,
     check::{Surroundings, Writer},
-    explain_with_values,
+    explain_with_caught, explain_with_values,
 };
 use std::sync::Arc;
 
@@ -61,9 +61,15 @@ impl<'a> Writers<'a> {
         frame: &Frame,
         project: &Project,
         names: &Narrative<'_>,
+        with_caught: bool,
     ) -> StackTrace {
         let writer = &|bits: &StoredBits| self.writer_of(bits);
-        explain_with_values(frame, project, Surroundings { names, writer })
+        let explain = if with_caught {
+            explain_with_caught
+        } else {
+            explain_with_values
+        };
+        explain(frame, project, Surroundings { names, writer })
     }
 
     fn writer_of(&self, bits: &StoredBits) -> Option<Writer> {

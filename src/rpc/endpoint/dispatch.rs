@@ -191,13 +191,10 @@ impl Endpoint {
             .err()
             .map(|error| error.message().to_owned());
         let payload = ResponsePayload::from(result);
-        log::completed(
-            context,
-            method,
-            (name, request.params),
-            &payload,
-            (failure.as_deref(), explanation.as_deref()),
-        );
+        let asked = (*name, request.params);
+        if let Some(completed) = log::Completed::new(context, method, asked, &payload, failure) {
+            Box::pin(completed.log(context, explanation)).await;
+        }
         payload
     }
 

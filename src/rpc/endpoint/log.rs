@@ -1,7 +1,15 @@
 //! Reports calls to the program's log, without their secrets.
 
-use crate::{context::Context, methods::table::Method, protocol::response::ResponsePayload};
+use crate::{
+    context::{
+        Context,
+        report::{explanations::print_when_finished, narration::Narrator, request_log::RequestLog},
+    },
+    methods::table::Method,
+    protocol::{error::Explanation, response::ResponsePayload},
+};
 use praline_chain::{secrets::hide, tokens::PREFIX};
+use std::borrow::Cow;
 
 /// Replaces possible secrets in the log.
 const HIDDEN: &str = "[…]";
@@ -9,45 +17,80 @@ const HIDDEN: &str = "[…]";
 /// The length to which an unknown method's name is shortened, in characters.
 const MAX_SHOWN_NAME: usize = 80;
 
-/// Logs the payload of a call. An error message may contain part of a secret.
-pub(super) fn completed(
-    context: &Context,
-    method: &Method,
-    (name, params): (&str, Option<&str>),
-    payload: &ResponsePayload,
-    (failure, explanation): (Option<&str>, Option<&str>),
-) {
-    let log = context.request_log();
-    // Only a failed execution has an explanation, and its message quotes no parameter.
-    let is_hidden = method.has_secrets && failure.is_some() && explanation.is_none();
-    let params = if method.has_secrets {
-        HIDDEN
-    } else {
-        params.unwrap_or("[]")
-    };
-    // A URL in the parameters may contain a token, or a provider's key.
-    let is_shown = log.wants_bodies() || failure.is_some();
-    let hidden =
-        (is_shown && (params.contains(PREFIX) || params.contains("://"))).then(|| hide(params));
-    let params = hidden.as_deref().unwrap_or(params);
-    if log.wants_bodies() {
-        let json = if is_hidden {
-            HIDDEN.into()
-        } else {
-            payload.json()
-        };
-        // A result may be a new token, or a URL with one.
-        log.answered(name, params, &hide(&json));
-    }
-    match failure {
-        Some(_) if is_hidden => {
-            log.failed(name, params, "hidden, because it may contain a secret");
+/// What the log says about a call that has ended.
+pub(super) struct Completed<'a> {
+    name: &'static str,
+    has_secrets: bool,
+    params: Cow<'a, str>,
+    /// The result or the error as JSON, if the log wants it.
+    body: Option<String>,
+    failure: Option<String>,
+}
+
+impl<'a> Completed<'a> {
+    /// Returns `None` if the log says nothing about the call.
+    pub(super) fn new(
+        context: &Context,
+        method: &Method,
+        (name, params): (&'static str, Option<&'a str>),
+        payload: &ResponsePayload,
+        failure: Option<String>,
+    ) -> Option<Self> {
+        let wants_bodies = context.request_log().wants_bodies();
+        if !wants_bodies && failure.is_none() {
+            return None;
         }
-        Some(message) => match context.printer.narrator.as_ref().zip(explanation) {
-            Some((narrator, text)) => narrator.explained(name, params, &hide(message), text),
-            None => log.failed(name, params, &hide(message)),
-        },
-        None => {}
+
+        // A URL in the parameters may contain a token or a provider's key, and so may a result.
+        let params = match params.unwrap_or("[]") {
+            _ if method.has_secrets => HIDDEN.into(),
+            params if params.contains(PREFIX) || params.contains("://") => hide(params).into(),
+            params => params.into(),
+        };
+        Some(Self {
+            name,
+            has_secrets: method.has_secrets,
+            params,
+            body: wants_bodies.then(|| hide(&payload.json())),
+            failure,
+        })
+    }
+
+    /// Logs the call. If it has an explanation, its lines keep their place until that is finished.
+    pub(super) async fn log(self, context: &Context, explanation: Option<Explanation>) {
+        let Some((narrator, explanation)) = context.printer.narrator.as_ref().zip(explanation)
+        else {
+            return self.write(context.request_log(), None);
+        };
+
+        let owned = Completed {
+            params: self.params.into_owned().into(),
+            ..self
+        };
+        let print = move |narrator: &dyn Narrator, text: Option<&str>| {
+            owned.write(narrator, text.map(|text| (narrator, text)));
+        };
+        print_when_finished(context, narrator, explanation, print).await;
+    }
+
+    fn write(&self, log: &dyn RequestLog, explained: Option<(&dyn Narrator, &str)>) {
+        let Self { name, params, .. } = self;
+        // An error message may quote a secret, unless it is that of a failed execution.
+        let is_hidden = self.has_secrets && self.failure.is_some() && explained.is_none();
+        if let Some(body) = &self.body {
+            log.answered(name, params, if is_hidden { HIDDEN } else { body });
+        }
+
+        match (&self.failure, explained) {
+            (None, _) => {}
+            (Some(_), None) if is_hidden => {
+                log.failed(name, params, "hidden, because it may contain a secret");
+            }
+            (Some(message), None) => log.failed(name, params, &hide(message)),
+            (Some(message), Some((narrator, text))) => {
+                narrator.explained(name, params, &hide(message), text);
+            }
+        }
     }
 }
 

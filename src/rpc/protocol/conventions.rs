@@ -50,6 +50,8 @@ pub(crate) struct Conventions {
     pub(crate) event_order: EventOrder,
     /// Whether a failed estimate runs once more, to find the instruction at which it fails.
     pub(crate) locates_failures: bool,
+    /// Whether the error of a failed call names the cause that the artifacts give.
+    pub(crate) infers_causes: bool,
     /// Whether a request without an id gets a response.
     pub(crate) answers_notifications: bool,
     /// Whether the id of a filter fits a JavaScript number, like those of a node that counts them.
@@ -90,6 +92,7 @@ impl Conventions {
         normal_close: None,
         event_order: EventOrder::Any,
         locates_failures: false,
+        infers_causes: false,
         answers_notifications: false,
         has_short_filter_ids: false,
     };

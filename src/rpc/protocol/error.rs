@@ -8,11 +8,14 @@
 
 mod access_list;
 mod convert;
+mod explanation;
 mod imitated;
 mod simulate;
 mod wallet;
 
 pub(crate) use {access_list::AccessListError, wallet::BatchError};
+
+pub(crate) use explanation::{Explained, Explanation};
 
 use alloy::primitives::{B256, Bytes};
 use jsonrpsee::types::ErrorObjectOwned;
@@ -81,8 +84,8 @@ pub(crate) struct RpcError {
     object: ErrorObjectOwned,
     /// The cause, kept if another profile words it differently.
     cause: Option<Box<Cause>>,
-    /// The cause of a revert or halt as the artifacts explain it, and the text for the node's log.
-    inferred: Option<Box<(Option<solidity::Cause>, Option<String>)>>,
+    /// The cause of a revert or halt as the artifacts explain it, and the explanation for the log.
+    inferred: Option<Box<(Option<solidity::Cause>, Option<Explanation>)>>,
 }
 
 /// The structured cause of an error, from which an adapter builds its message.
@@ -189,17 +192,19 @@ impl RpcError {
     }
 
     /// Adds what the artifacts say about a revert or a halt.
-    pub(crate) fn explained(
-        self,
-        inferred: Option<solidity::Cause>,
-        logged: Option<String>,
-    ) -> Self {
-        let inferred = Some(Box::new((inferred, logged)));
-        Self { inferred, ..self }
+    pub(crate) fn inferring(mut self, cause: solidity::Cause) -> Self {
+        self.inferred.get_or_insert_default().0 = Some(cause);
+        self
+    }
+
+    /// Adds the explanation for the node's log.
+    pub(crate) fn explained_by(mut self, explanation: Explanation) -> Self {
+        self.inferred.get_or_insert_default().1 = Some(explanation);
+        self
     }
 
     /// Returns the explanation for the node's log.
-    pub(crate) fn explanation(&self) -> Option<String> {
+    pub(crate) fn explanation(&self) -> Option<Explanation> {
         self.inferred.as_ref()?.1.clone()
     }
 

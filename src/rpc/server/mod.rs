@@ -57,6 +57,8 @@ use tokio::{
 const STOP_GRACE: Duration = Duration::from_millis(500);
 /// The grace period while clients are waiting for writes. A client that gets no response may send its write again.
 const WRITES_GRACE: Duration = Duration::from_secs(5);
+/// The time that a stopping server waits for the explanations of failed calls.
+const EXPLANATIONS_GRACE: Duration = Duration::from_secs(5);
 /// The interval at which filters and branches expire.
 const FILTER_TICK: Duration = Duration::from_millis(200);
 /// The smallest limit on a request's head that hyper accepts, in bytes.
@@ -119,11 +121,20 @@ impl RpcServer {
             // Check before waiting, so that a write that ends during this round still has time to send its response.
             let keeps_waiting = has_writes() && start.elapsed() < WRITES_GRACE;
             if timeout(STOP_GRACE, all.as_mut()).await.is_ok() {
-                return;
+                break;
             }
             if !keeps_waiting {
-                return tracing::debug!("closed connections with running calls");
+                tracing::debug!("closed connections with running calls");
+                break;
             }
+        }
+
+        let explanations = &self.urls.main.node().explanation_places;
+        if timeout(EXPLANATIONS_GRACE, explanations.emptied())
+            .await
+            .is_err()
+        {
+            tracing::debug!("stopped before all failures were explained");
         }
     }
 }

@@ -67,7 +67,7 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
         ("fork.transaction", "--fork-transaction-hash <HASH>", "Fork before the block of this transaction, and execute the block up to the transaction"),
         ("fork.url_file", "--fork-url-file <FILE>", "File that contains the upstream URL"),
         ("files.fork_facts", "--fork-facts <FILE>", "File in which to save the state fetched from upstream. Praline reads the file at startup if it exists, and writes it on exit, so that the next run needs no network"),
-        ("fork.sources", "--fork-sources <URL>", "Sourcify server from which to fetch the names, ABIs and sources of the network's contracts, such as https://sourcify.dev/server"),
+        ("fork.sources", "--fork-sources [URL=https://sourcify.dev/server]", "Fetch the names, ABIs and sources of the network's contracts from a Sourcify server [default without a URL: https://sourcify.dev/server]"),
         ("fork.offline", "--fork-offline", "Send no requests upstream. Reading a value that is missing from the `--fork-facts` file fails"),
         ("fork.headers", "--fork-header --fork-headers <HEADER>...", "HTTP header for upstream requests, as `Name: value`"),
         ("fork.username", "--fork-username <NAME>", "User name for the upstream node"),

@@ -1,5 +1,6 @@
 //! Reports on calls for the node's operator: printed output, recent failures and metrics.
 
+pub(crate) mod explanations;
 pub(crate) mod failed_calls;
 pub(crate) mod kept_failures;
 #[cfg(feature = "server")]

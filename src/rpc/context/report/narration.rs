@@ -27,7 +27,7 @@ use praline_chain::{
     block::BlockRecord,
     cancel::NEVER_CANCELLED,
     evm::trace::{
-        TraceLimits, TraceMemory, TracedCall,
+        TraceLimits, TraceMemory,
         console::transaction_lines,
         failed_run::{self, Detail},
         rehearsal::gets_further_under,
@@ -78,6 +78,17 @@ pub trait Narrator: RequestLog {
     #[doc(hidden)]
     fn set_muted(&self, _is_muted: bool) {}
 
+    /// Returns a narrator whose lines appear at the present place in the output. Later lines wait
+    /// until it is dropped.
+    #[doc(hidden)]
+    fn reserve(&self) -> Option<Arc<dyn Narrator>> {
+        None
+    }
+
+    /// Reports that the last failure was in a forked contract whose sources could be fetched.
+    #[doc(hidden)]
+    fn lacks_sources(&self) {}
+
     /// Reports a line of a call's `console.log`.
     fn console(&self, line: &str);
 
@@ -115,6 +126,8 @@ pub struct TransactionReport {
     /// Its first events, one line each.
     #[doc(hidden)]
     pub events: Vec<String>,
+    /// Whether it has failed in a forked contract whose sources could be fetched.
+    pub(crate) lacks_sources: bool,
 }
 
 /// Turns the events of a chain into reports for its [`Narrator`].
@@ -172,6 +185,9 @@ impl Narration {
                     Some((_, leader)) => narrator.block_by(leader, &block, &reports),
                     None => narrator.block(&block, &reports),
                 }
+                if reports.iter().any(|report| report.lacks_sources) {
+                    narrator.lacks_sources();
+                }
             }
             // The blocks of an entry precede it, unless their events were missed.
             ChainEvent::Entry(_) => self.console_callers.clear(),
@@ -225,7 +241,7 @@ pub(crate) fn with_names<T>(
     block: Option<B256>,
     run: impl FnOnce(&Narrative<'_>) -> Result<T, RpcError>,
 ) -> Result<T, RpcError> {
-    let view = local_view(call);
+    let view = call.local_view();
     names_in(call, &view, &call.lookup().project(&view), block, run)
 }
 
@@ -322,7 +338,7 @@ fn describe(
     let (has_details, may_know) = (context.printer.is_narrated(), contracts.may_know());
     let mut reports = vec![TransactionReport::default(); block.transactions.len()];
     // The first lookup may read many files, and a revert may remove the state meanwhile. So the runs come before it.
-    let project = LazyCell::new(|| Lookup::new(contracts, None).project(&view));
+    let project = LazyCell::new(|| Lookup::on(context, None).project(&view));
     let mut failures = 0;
     for (index, report) in reports.iter_mut().enumerate() {
         let (mined, gas_used) = (&block.transactions[index], block.receipts[index].gas_used);
@@ -360,8 +376,9 @@ fn describe(
                 let writers = Writers::new(&view, limits, Start::Transaction(block, index));
                 let link = debug_link(context, format_args!("tx/{}", mined.hash()));
                 let text = names_in(context, &view, &project, Some(block.hash), |names| {
-                    let trace = writers.explain(&frame, &project, names);
-                    Ok(failure_text(&trace, report.reason.as_deref()) + &link)
+                    let trace = writers.explain(&frame, &project, names, false);
+                    report.lacks_sources = trace.lacks_sources();
+                    Ok(failure_text(context, &trace, report.reason.as_deref()) + &link)
                 });
                 text.ok()
             });
@@ -370,7 +387,7 @@ fn describe(
     add_headlines(
         context,
         &view,
-        may_know.then(|| &*project),
+        (may_know || reports.iter().any(|report| report.lacks_sources)).then(|| &*project),
         block,
         &mut reports,
     );
@@ -395,33 +412,6 @@ fn warn_of_new_prices(view: &View, block: &BlockRecord, index: usize, limits: Tr
     }
 }
 
-/// Returns the lines that explain a failed call in the narrator's report of its request. Without such a report, it
-/// prints the stack trace.
-pub(crate) async fn explanation(
-    call: &Call,
-    traced: Arc<TracedCall>,
-    trace: &StackTrace,
-    link: String,
-) -> Option<String> {
-    if !call.printer().is_narrated() {
-        call.printer().print_stack_trace(trace, &link);
-        return None;
-    }
-    let named = call.clone();
-    let text = trace.explanation();
-    let lines = call.run(move || {
-        let request = &traced.request;
-        let to = request.to.and_then(|to| to.to().copied());
-        let input = request.input.input().map_or(&[][..], |input| &input[..]);
-        let from = request.from.filter(|from| !from.is_zero());
-        with_names(&named, None, |names| {
-            let headline = names.headline(from, to, input, request.value.unwrap_or_default());
-            Ok(format!("{headline}\n    {text}{link}"))
-        })
-    });
-    lines.await.ok()
-}
-
 /// Returns the line with a link to one of the chain's pages, or nothing if the node serves none.
 pub(crate) fn debug_link(context: &Context, page: std::fmt::Arguments<'_>) -> String {
     let Some(origin) = context.node.page_origin.get() else {
@@ -442,11 +432,22 @@ pub(crate) fn debug_link(context: &Context, page: std::fmt::Arguments<'_>) -> St
 }
 
 /// Joins anvil's reason and the text of a stack trace, so that the cause appears once.
-fn failure_text(trace: &StackTrace, reason: Option<&str>) -> String {
+fn failure_text(context: &Context, trace: &StackTrace, reason: Option<&str>) -> String {
     let text = trace.explanation();
+    // A person needs only the better cause, while a tool may look for anvil's.
+    let is_read = context
+        .printer
+        .narrator
+        .as_ref()
+        .is_some_and(|narrator| narrator.wants_units());
+    let cause = trace.cause_by_abis();
+    if is_read && cause != trace.cause {
+        return text;
+    }
+
     // A line break would look like the next frame.
     let reason = reason.map(|reason| reason.replace(['\n', '\r'], " "));
-    match (&trace.cause, reason) {
+    match (cause, reason) {
         (Cause::CustomError { .. }, _) | (_, None) => text,
         (
             Cause::Reason(_) | Cause::Panic(_) | Cause::NoReason | Cause::UnknownError(_),

@@ -2,7 +2,7 @@
 //! transactions.
 
 use super::{failed_calls::RecentFailures, narration::Narrator, seen::SeenTransactions};
-use crate::context::Context;
+use crate::{context::Context, protocol::error::Explanation};
 use alloy::primitives::map::AddressSet;
 use parking_lot::Mutex;
 use praline_chain::evm::trace::tree::TreeStyle;
@@ -53,6 +53,8 @@ pub(crate) struct ExecutionPrinter {
     /// Matches mined transactions that failed.
     pub(crate) failed: SeenTransactions,
     pub(crate) failed_calls: RecentFailures,
+    /// The explanation of the last call that has failed, which the next one waits for.
+    pub(crate) last_explanation: Mutex<Option<Explanation>>,
     /// The addresses without code about which the node has warned.
     pub(crate) without_code: Mutex<AddressSet>,
     #[debug(skip)]

@@ -14,7 +14,7 @@ use super::{
 use crate::context::{
     Context,
     call::Call,
-    failures,
+    failures::{self, Depth},
     traces::{find_transaction, run_traced, trace_mined, with_block},
 };
 use alloy::primitives::B256;
@@ -156,7 +156,7 @@ async fn print_traces_of(context: Arc<Context>, block: &BlockRecord) {
 }
 
 async fn print_stack_trace(context: Arc<Context>, hash: B256) {
-    match failures::of_transaction(&Call::own(&context), hash, true).await {
+    match failures::of_transaction(&Call::own(&context), hash, Depth::Values).await {
         Ok(Some(trace)) => {
             let link = super::narration::debug_link(&context, format_args!("tx/{hash}"));
             context.printer.print_stack_trace(&trace, &link);

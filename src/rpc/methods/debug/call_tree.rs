@@ -70,6 +70,7 @@ struct TreeOptions {
     tx_index: Option<u64>,
     width: Option<u64>,
     shows_libraries: bool,
+    with_caught: bool,
 }
 
 impl Argument for TreeOptions {
@@ -84,6 +85,7 @@ impl Argument for TreeOptions {
             tx_index: fields.get(&["txIndex"])?,
             width: fields.get(&["width"])?,
             shows_libraries: fields.flag("libraries")?,
+            with_caught: fields.flag("caught")?,
         })
     }
 }
@@ -110,8 +112,15 @@ async fn tree(
         tx_index,
         width,
         shows_libraries,
+        with_caught,
     } = options.unwrap_or_default();
     let tree = match execution {
+        Execution::Given(_) if with_caught => {
+            return Err(RpcError::invalid_argument(
+                2,
+                "`caught` applies only to the id of a failure; use `debug_stackTrace`",
+            ));
+        }
         Execution::Given(HashOrCall::Call(request)) => {
             let (asked, block) = (
                 TracedCall {
@@ -134,7 +143,9 @@ async fn tree(
         Execution::Given(HashOrCall::Hash(hash)) => {
             with_facts(&call, None, |call| of_transaction(call, hash)).await?
         }
-        Execution::Kept(id) => with_facts(&call, None, |call| of_failure(call, id)).await?,
+        Execution::Kept(id) => {
+            with_facts(&call, None, |call| of_failure(call, id, with_caught)).await?
+        }
     };
     let Some(width) = width else { return Ok(tree) };
     call.run(move || {
@@ -170,8 +181,8 @@ async fn of_transaction(call: Call, hash: B256) -> RpcResult {
         // A proxy may have had another implementation then.
         at(view, record.hash.into(), CallGas::default(), |context| {
             let (project, start) = (lookup.project(view), Start::Transaction(&record, index));
-            let trace =
-                failure.map(|frame| explain_in((view, limits), context, start, &frame, &project));
+            let trace = failure
+                .map(|frame| explain_in((view, limits), context, start, &frame, &project, false));
             Ok(json(&recorded, view, context, &project, |o| {
                 stack_trace_field(o, trace);
             }))
@@ -214,7 +225,7 @@ async fn of_call(call: Call, asked: TracedCall, id: BlockId, tx_index: Option<u6
     .await
 }
 
-async fn of_failure(call: Call, id: FailureId) -> RpcResult {
+async fn of_failure(call: Call, id: FailureId, with_caught: bool) -> RpcResult {
     let (lookup, failure) = (
         call.lookup(),
         call.node.kept_failures.get(id, &call.caller)?,
@@ -228,7 +239,7 @@ async fn of_failure(call: Call, id: FailureId) -> RpcResult {
                 (view, limits),
                 context,
                 &lookup.project(view),
-                Some(&failure),
+                Some((&failure, with_caught)),
             )
         })
     })
@@ -241,8 +252,10 @@ fn with_stack_trace(
     (view, limits): (&View, TraceLimits<'_>),
     context: &CallContext<'_>,
     project: &Project,
-    kept: Option<&FailedCall>,
+    kept: Option<(&FailedCall, bool)>,
 ) -> RpcResult {
+    let with_caught = kept.is_some_and(|(_, with_caught)| with_caught);
+    let kept = kept.map(|(kept, _)| kept);
     let recorded = effects::of_call(context, asked, None, limits)?;
     let failure = failed_run::of_call_with(Detail::Values, context, asked, limits)?;
     let trace = failure.map(|frame| {
@@ -252,6 +265,7 @@ fn with_stack_trace(
             Start::Call(asked, version),
             &frame,
             project,
+            with_caught,
         );
         // Units and writers come from a state that may be gone.
         if let Some(printed) = kept
@@ -263,6 +277,8 @@ fn with_stack_trace(
             trace.caused_by.clone_from(&printed.caused_by);
             if version.is_none() {
                 trace.check.clone_from(&printed.check);
+                trace.enclosed_by.clone_from(&printed.enclosed_by);
+                trace.decided_by.clone_from(&printed.decided_by);
             }
         }
         trace
@@ -282,10 +298,11 @@ fn explain_in(
     start: Start<'_>,
     frame: &failed_run::Frame,
     project: &Project,
+    with_caught: bool,
 ) -> StackTrace {
     let accounts = view.chain().accounts();
     let names = Narrative::new(Decoder::new(project, context), &accounts);
-    Writers::new(view, limits, start).explain(frame, project, &names)
+    Writers::new(view, limits, start).explain(frame, project, &names, with_caught)
 }
 
 fn stack_trace_field(o: &mut Object<'_>, trace: Option<StackTrace>) {

@@ -4,7 +4,8 @@
 use crate::{
     context::{
         call::{Call, RpcResult},
-        failures::{of_call, of_transaction},
+        failures::{Depth, of_call, of_transaction},
+        report::explanations::finish_due,
     },
     methods::{
         eth::call_defaults::complete_call,
@@ -47,17 +48,24 @@ impl Argument for HashOrCall {
 }
 
 struct StackOptions {
-    with_check: bool,
+    depth: Depth,
     with_items: bool,
 }
 
 impl Argument for StackOptions {
     fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
-        Ok(Self {
-            with_check: fields.get(&["check"])?.unwrap_or(true),
-            with_items: fields.get(&["items"])?.unwrap_or(false),
-        })
+        let with_check = fields.get(&["check"])?.unwrap_or(true);
+        let with_caught = fields.flag("caught")?;
+        let with_items = fields.flag("items")? || with_caught;
+        let depth = if with_caught {
+            Depth::Caught
+        } else if with_check || with_items {
+            Depth::Values
+        } else {
+            Depth::Stack
+        };
+        Ok(Self { depth, with_items })
     }
 }
 
@@ -71,11 +79,11 @@ async fn stack_trace(
     options: Option<StackOptions>,
 ) -> RpcResult {
     let with_items = options.as_ref().is_some_and(|options| options.with_items);
-    let with_check = with_items || options.is_none_or(|options| options.with_check);
+    let depth = options.map_or(Depth::Values, |options| options.depth);
     let trace = match run {
         HashOrCall::Hash(hash) => {
             with_facts(&call, None, |call| async move {
-                of_transaction(&call, hash, with_check).await
+                of_transaction(&call, hash, depth).await
             })
             .await?
         }
@@ -87,7 +95,7 @@ async fn stack_trace(
             let id = block.unwrap_or_default();
             let explain = |call| async move {
                 let traced = complete_call(&call, traced.clone(), id).await?;
-                Ok(of_call(&call, Arc::new(traced), id, with_check)
+                Ok(of_call(&call, Arc::new(traced), id, depth)
                     .await?
                     .map(|(trace, _)| trace))
             };
@@ -102,6 +110,7 @@ async fn stack_trace(
 
 /// Lists the newest failed calls and estimates of this node, the newest first.
 async fn failed_calls(call: Call) -> RpcResult {
+    finish_due(&call).await;
     Ok(call.context.printer.failed_calls.json())
 }
 

@@ -5,7 +5,7 @@ use crate::{
     context::{
         call::{Call, RpcResult},
         execution::{at, call_gas},
-        failures::{report_call, report_items},
+        failures::{print_inside_success, report_call, report_items},
         meter,
         report::{
             missing_code,
@@ -275,9 +275,7 @@ async fn create_access_list(
     } else if let Err(error) = run_call(&call, Arc::clone(&asked), id).await {
         // The log explains only errors, and this request succeeds.
         let error = report_call(&call, asked, id, error).await;
-        if let Some((narrator, text)) = call.printer().narrator.as_ref().zip(error.explanation()) {
-            narrator.explained(call.method, "[…]", error.message(), &text);
-        }
+        print_inside_success(&call, error.explanation(), error.message().to_owned()).await;
     }
     Ok(Json::object(|o| {
         access_list(o.key("accessList"), &list);

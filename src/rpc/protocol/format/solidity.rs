@@ -3,9 +3,13 @@
 use super::{Json, List, Object, write_text};
 use alloy::primitives::B256;
 use praline_solidity::{
-    Artifact, Listed, Location, Sources, StackFrame, StackTrace,
-    check::{Check, CheckedValue, Origin, Writer},
+    Artifact, Branch, Listed, Location, Sources, StackFrame, StackTrace,
+    check::{Check, CheckedValue, Origin, Presentation, Writer},
 };
+
+/// The advice below a failure in a forked contract without sources.
+#[doc(hidden)]
+pub const SOURCES_HINT: &str = "To see the names and lines of forked contracts, pass `--fork-sources` to Praline, which then fetches their sources from Sourcify.";
 
 /// Returns the result of `cluster_artifacts`.
 pub(crate) fn artifact_list(listed: &[Listed]) -> Json {
@@ -53,7 +57,12 @@ pub(crate) fn sources(sources: &Sources) -> Json {
 
 /// Returns the result of `debug_stackTrace` for a failure.
 pub(crate) fn stack_trace(trace: &StackTrace) -> Json {
-    Json::object(|o| trace_fields(o, trace))
+    Json::object(|o| {
+        trace_fields(o, trace);
+        if trace.lacks_sources() {
+            o.text("hint", SOURCES_HINT);
+        }
+    })
 }
 
 fn trace_fields(o: &mut Object<'_>, trace: &StackTrace) {
@@ -67,30 +76,57 @@ fn trace_fields(o: &mut Object<'_>, trace: &StackTrace) {
     });
     o.data("data", &trace.data);
     if let Some(check) = &trace.check {
-        o.object("check", |o| check_fields(o, trace, check));
-    }
-
-    if trace.named_cause.is_some() || !trace.caused_by.is_empty() {
-        o.text("explanation", &trace.explanation());
-        o.list("causedBy", |list| {
-            for (call, inner) in &trace.caused_by {
-                Object::write(list.next(), |o| {
-                    o.text("call", call);
-                    trace_fields(o, inner);
-                });
-            }
+        o.object("check", |o| {
+            check_fields(o, &trace.check_text(), check, &trace.presentation);
         });
+    }
+    branch_list(o, "enclosedBy", &trace.enclosed_by);
+    branch_list(o, "decidedBy", &trace.decided_by);
+
+    if trace.named_cause.is_some() || !trace.caused_by.is_empty() || !trace.also_failed.is_empty() {
+        o.text("explanation", &trace.explanation());
+        inner_list(o, "causedBy", &trace.caused_by);
+    }
+    if !trace.also_failed.is_empty() {
+        inner_list(o, "alsoFailed", &trace.also_failed);
     }
 }
 
-fn check_fields(o: &mut Object<'_>, trace: &StackTrace, check: &Check) {
-    o.text("text", trace.check_text().trim_start_matches('\n'));
+fn inner_list(o: &mut Object<'_>, key: &str, failures: &[(String, StackTrace)]) {
+    o.list(key, |list| {
+        for (call, inner) in failures {
+            Object::write(list.next(), |o| {
+                o.text("call", call);
+                trace_fields(o, inner);
+            });
+        }
+    });
+}
+
+fn branch_list(o: &mut Object<'_>, key: &str, branches: &[Branch]) {
+    if branches.is_empty() {
+        return;
+    }
+    o.list(key, |list| {
+        for branch in branches {
+            Object::write(list.next(), |o| {
+                if let Some(place) = &branch.place {
+                    o.text("place", place);
+                }
+                check_fields(o, &branch.to_string(), &branch.check, &branch.presentation);
+            });
+        }
+    });
+}
+
+fn check_fields(o: &mut Object<'_>, text: &str, check: &Check, shown: &Presentation) {
+    o.text("text", text.trim_start_matches('\n'));
     text_or_null(o, "statement", check.statement.as_deref());
     o.bool("truncated", check.is_truncated);
     o.list("values", |list| {
         for value in &check.values {
             Object::write(list.next(), |o| {
-                value_fields(o, value, trace.presentation.readable(value));
+                value_fields(o, value, shown.readable(value));
             });
         }
     });

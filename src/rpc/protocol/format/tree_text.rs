@@ -122,9 +122,12 @@ fn add_notes(
     folded: usize,
     width: usize,
 ) {
-    let check = tree.stack_trace["check"]["text"]
-        .as_str()
-        .map(str::to_owned);
+    let trace = &tree.stack_trace;
+    let branches = ["enclosedBy", "decidedBy"].map(|key| trace[key].as_array());
+    let checks = [&trace["check"]]
+        .into_iter()
+        .chain(branches.into_iter().flatten().flatten());
+    let checks = checks.filter_map(|check| Some(check["text"].as_str()?.to_owned()));
     let inner = [&tree.stack_trace, &tree.failed_items]
         .into_iter()
         .filter_map(|trace| trace["causedBy"].as_array())
@@ -136,7 +139,7 @@ fn add_notes(
             inner["explanation"].as_str()?
         ))
     });
-    for (index, text) in check.into_iter().chain(causes).enumerate() {
+    for (index, text) in checks.chain(causes).enumerate() {
         out.push_str(if index == 0 { "\nWhy it failed:" } else { "" });
         text.lines()
             .for_each(|line| wrap(out, ["", "          "], line, width));
