@@ -9,8 +9,8 @@ import { fileName, isLibrary, wanted } from './source.js';
 /** @typedef {{ firstLine: number, lines: string[] }} Excerpt */
 /** @typedef {{ contract?: string, function?: string, file?: string, line?: number, address?: string, mocked?: boolean, excerpt?: Excerpt }} Frame */
 /** @typedef {{ name: string, value: string, readable?: string, note: string, input: boolean, writer?: { transactionHash?: string } }} CheckedValue */
-/** @typedef {{ statement: string | null, values: CheckedValue[], truncated: boolean }} Check */
-/** @typedef {{ frames: Frame[], check?: Check, kind?: string, call?: string, explanation?: string, causedBy?: Stack[] }} Stack */
+/** @typedef {{ statement: string | null, values: CheckedValue[], truncated: boolean, place?: string }} Check */
+/** @typedef {{ frames: Frame[], check?: Check, enclosedBy?: Check[], decidedBy?: Check[], kind?: string, call?: string, explanation?: string, causedBy?: Stack[] }} Stack */
 
 const FRAMES_MAX = 50;
 
@@ -40,13 +40,26 @@ function frameRow(frame) {
   return html`<li><i>at</i> ${link}${mocked && html` <small class="kind mocked">mocked</small>`}</li>`;
 }
 
-/** @param {Check} [check] */
-function checkView(check) {
-  if (!check) return null;
+/** @type {(check: Check, title: string) => unknown} */
+function checkView(check, title) {
   const rows = check.values.map(({ name, value, readable, note, input, writer }) => html`<tr><th scope="row" class=${input ? 'input' : null}>${name}</th>
     <td>${value}${readable && ` (${readable})`} <span class="quiet">${writer?.transactionHash ? html`<a href="#/tx/${writer.transactionHash}">${note}</a>` : note}</span></td></tr>`);
-  return html`<table class="values check"><caption>Why it failed${check.statement && html`: <code>${check.statement}</code>`}</caption>
+  return html`<table class="values check"><caption>${title}${check.statement && html`: <code>${check.statement}</code>`}</caption>
     ${rows}${check.truncated && html`<tr><th scope="row">…</th><td></td></tr>`}</table>`;
+}
+
+/**
+ * Shows a failed check, with the conditions around it and the branches that have decided it.
+ *
+ * @param {Stack} [stack]
+ */
+function checksOf({ check, enclosedBy = [], decidedBy = [] } = { frames: [] }) {
+  const views = [
+    ...(check ? [checkView(check, 'Why it failed')] : []),
+    ...enclosedBy.map((guard) => checkView(guard, 'Inside')),
+    ...decidedBy.map((branch) => checkView(branch, `Decided by ${branch.place}`)),
+  ];
+  return views.length > 0 ? html`${views}` : null;
 }
 
 /**
@@ -74,7 +87,7 @@ export function stackTrace(stack, withExcerpt = true) {
 function ownStack(stack, withExcerpt = true) {
   const frames = stack?.frames.slice(0, FRAMES_MAX) ?? [];
   const origin = frames.find(({ file }) => file);
-  if (!stack || !origin) return checkView(stack?.check);
+  if (!stack || !origin) return checksOf(stack);
   const own = frames.find(({ file }) => file && !isLibrary(file));
   /** @param {Frame} frame */
   const isFolded = ({ file }) => Boolean(own && isLibrary(file));
@@ -86,7 +99,7 @@ function ownStack(stack, withExcerpt = true) {
     <summary>${functionOf(run[0])}${run.length > 1 && ` and ${plural(run.length - 1, 'more frame')}`} in ${run.length > 1 ? 'libraries' : 'a library'}</summary>
     <ol>${run.map(frameRow)}</ol>${run.includes(origin) && excerptOf(origin)}
   </details></li>`;
-  return html`<div class="stack">${withExcerpt && excerptOf(own ?? origin)}${checkView(stack.check)}
+  return html`<div class="stack">${withExcerpt && excerptOf(own ?? origin)}${checksOf(stack)}
     <ol aria-label="Stack trace">${runs.map((run) => (isFolded(run[0]) ? folded(run) : frameRow(run[0])))}
       ${stack.frames.length > FRAMES_MAX && html`<li>… ${stack.frames.length - FRAMES_MAX} more</li>`}</ol>
   </div>`;

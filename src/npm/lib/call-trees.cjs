@@ -11,7 +11,7 @@
  * @property {boolean} [hasFailed] missing until a transaction's receipt is read
  * @property {string} [tree]
  * @property {string} [text] its stack trace without values, in case the node has not kept it
- * @property {string} [explanation]
+ * @property {import('./explanations.cjs').Explanation} [explanation]
  */
 
 const SHOWN_MAX = 5;

@@ -3,18 +3,31 @@
 'use strict';
 
 /** @typedef {import('./call-trees.cjs').Execution} Execution */
+/** @typedef {{text: string, hint?: string, hasOnlyCaught: boolean}} Explanation */
 
+/** The limits on the failures that are shown, and on the successes that have caught one. */
 const SHOWN_MAX = 5;
+const CAUGHT_MAX = 2;
 
-/** Returns the stack trace with its values and causes, or nothing if all has succeeded. */
-async function fetchExplanation(/** @type {Execution} */ { call, kind, params: [subject], text }) {
+/**
+ * Returns the stack trace with its values and causes. Its text is empty if all has succeeded.
+ * @type {(execution: Execution) => Promise<Explanation>}
+ */
+async function fetchExplanation({ call, kind, params: [subject], text }) {
+  const options = { items: true, caught: true };
   // The test's own error matters more than one of its explanation.
   const trace = await (
     kind === 'transaction'
-      ? call('debug_stackTrace', subject, null, { items: true })
-      : call('debug_callTree', subject).then((tree) => tree.stackTrace ?? tree.failedItems)
+      ? call('debug_stackTrace', subject, null, options)
+      : call('debug_callTree', subject, null, options).then(
+          (tree) => tree.stackTrace ?? tree.failedItems,
+        )
   ).catch(() => null);
-  return trace?.explanation ?? trace?.text ?? text ?? '';
+  return {
+    text: trace?.explanation ?? trace?.text ?? text ?? '',
+    hint: trace?.hint,
+    hasOnlyCaught: trace?.kind === 'failedItems' && trace.causedBy.length === 0,
+  };
 }
 
 /**
@@ -25,12 +38,24 @@ async function fetchExplanation(/** @type {Execution} */ { call, kind, params: [
 async function explanations(executions) {
   // Clients repeat a failed request, so equal texts are shown once.
   const titles = new Map();
+  const caught = new Set();
+  let hint;
   for (const execution of executions.toReversed()) {
-    if (titles.size === SHOWN_MAX || typeof execution.params[0] === 'object') continue;
-    execution.explanation ??= await fetchExplanation(execution);
-    if (execution.explanation) titles.set(execution.explanation, execution.title);
+    if (titles.size - caught.size === SHOWN_MAX) break;
+    if (typeof execution.params[0] === 'object') continue;
+
+    const explanation = (execution.explanation ??= await fetchExplanation(execution));
+    if (!explanation.text) continue;
+    if (explanation.hasOnlyCaught) {
+      if (caught.size === CAUGHT_MAX) continue;
+      caught.add(explanation.text);
+    }
+    titles.set(explanation.text, execution.title);
+    hint ??= explanation.hint;
   }
-  return [...titles].reverse().map(([text, title]) => `${title} ${text}`);
+
+  const texts = [...titles].reverse().map(([text, title]) => `${title} ${text}`);
+  return hint ? [...texts, hint] : texts;
 }
 
 module.exports = { explanations };

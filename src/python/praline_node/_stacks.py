@@ -10,7 +10,9 @@ from ._errors import PralineError
 if TYPE_CHECKING:
     from ._chain import Chain
 
+# The limits on the failures that are shown, and on the successes that have caught one.
 SHOWN_MAX = 5
+CAUGHT_MAX = 2
 CALLS = {"eth_call", "eth_estimateGas", "eth_sendTransaction"}
 SENDS = {"eth_sendTransaction", "eth_sendRawTransaction"}
 # The functions of Multicall3 that succeed even if one of their calls fails.
@@ -20,6 +22,8 @@ MULTICALLS = {"0x82ad56cb", "0x174dea71", "0xbce38bd7", "0x399542e9"}
 class Stacks:
     def __init__(self) -> None:
         self._texts: deque[str] = deque(maxlen=SHOWN_MAX)
+        self._caught: deque[str] = deque(maxlen=CAUGHT_MAX)
+        self._hint: str | None = None
         # These may hide a failure, and are examined only if the test fails.
         self._batches: deque[tuple[Chain, Any]] = deque(maxlen=SHOWN_MAX)
         self._unexplained: dict[str, Chain] = {}
@@ -49,16 +53,20 @@ class Stacks:
             self._explain(f"transaction {sent}", self._unexplained.pop(sent), [sent], {})
         while self._batches:
             self._explain("eth_call", *self._batches.popleft(), {})
-        return "\n\n".join(self._texts)
+        hints = [self._hint] if self._hint else []
+        return "\n\n".join([*self._caught, *self._texts, *hints])
 
     def _explain(self, title: str, chain: "Chain", params: Any, error: dict[str, Any]) -> None:
         # The test's own error matters more than one of its explanation.
         with suppress(PralineError, ConnectionError):
-            trace = chain.call("debug_stackTrace", *[*params, None][:2], {"items": True})
+            trace = chain.call("debug_stackTrace", *[*params, None][:2], {"items": True, "caught": True})
             # The second run lacks the call's state overrides, so it may fail in another way.
             data = error.get("data")
             if trace and (not isinstance(data, str) or data == trace["data"]):
-                self._texts.append(f"{title} {trace.get('explanation', trace['text'])}")
+                has_only_caught = trace["kind"] == "failedItems" and not trace["causedBy"]
+                texts = self._caught if has_only_caught else self._texts
+                texts.append(f"{title} {trace.get('explanation', trace['text'])}")
+                self._hint = trace.get("hint", self._hint)
 
 
 # The collector of the running test.

@@ -24,6 +24,13 @@ function assertCauses({ scenes }, texts) {
   assert.ok(missing.length === 0, missing.join('\n\n'));
 }
 
+/** A runner also lists the failures that a contract has caught. */
+function assertReports(plan, texts) {
+  assertCauses(plan, texts);
+  const index = plan.scenes.findIndex(({ name }) => name === 'caught failure');
+  assert.match(texts[index], /also failed, and was caught: Sale\.enter/);
+}
+
 test('in a project with the default build', async (t) => {
   const project = projectOf(3);
   t.after(project.remove);
@@ -41,9 +48,9 @@ test('in a project with the default build', async (t) => {
     inner.after(() => browser.close());
     assertCauses(plan, await onPage(await browser.newPage(), printed));
   });
-  await t.test('Hardhat', async () => assertCauses(plan, await inHardhat(project, plan)));
-  await t.test('vitest', async () => assertCauses(plan, await inVitest(t, project, plan)));
-  await t.test('pytest', async () => assertCauses(plan, await inPytest(project, plan)));
+  await t.test('Hardhat', async () => assertReports(plan, await inHardhat(project, plan)));
+  await t.test('vitest', async () => assertReports(plan, await inVitest(t, project, plan)));
+  await t.test('pytest', async () => assertReports(plan, await inPytest(project, plan)));
   await t.test('hardhat node', async (inner) => {
     const port = await freePorts(1);
     const program = project.begin(['node', '--hostname', '127.0.0.1', '--port', `${port}`]);
