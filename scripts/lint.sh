@@ -27,7 +27,7 @@ check() {
     case $? in
     0) passed=$((passed + 1)) ;;
     77) skipped=$((skipped + 1)) ;;
-    *) failed=$((failed + 1)) ;;
+    *) failed=$((failed + 1)) && echo "--- $name has failed" ;;
     esac
 }
 

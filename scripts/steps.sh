@@ -50,7 +50,7 @@ step npm-install             named   install            1 ''                    
 step projects-install        named   install           10 ''                                node tests/projects/install.mjs
 step mocked-install          named   install            1 'projects-install'                node tests/projects/install.mjs mocked
 step peers-install           named   install            1 ''                                install_peers
-step lints                   second  install           30 '+python'                         scripts/lint.sh
+step lints                   second  install           30 '+python'                         run_lints
 step site                    weekly  install           60 ''                                as_one_test scripts/site.sh
 step proxy                   named   install            1 ''                                install_proxies
 step promtool                named   install            1 ''                                install_tool promtool prometheus
@@ -79,6 +79,7 @@ step fork-seeds              weekly  shared           700 'build +rust'         
 step go                      second  shared:go        150 "$clients ~go"                    tests/go/run.sh
 step projects-on-three       second  shared:projects   30 "$projects"                       node tests/projects/run.mjs three
 step debugger                second  shared:projects  220 "$projects retry"                 test_debugger
+step protocols               turns   shared:projects  200 "$projects retry"                 test_protocols
 step drop-in                 long    shared:projects  450 "$projects recipes-install retry" test_drop_in
 step projects-on-one         turns   shared:projects   30 "$projects retry"                 node tests/projects/run.mjs one
 step clients-on-three        first   shared           170 "$clients pip"                    test_clients three
@@ -142,6 +143,9 @@ lacks() {
 }
 
 has_browser() { node -e "import('./tests/clients/lib/chromium.mjs').then(({ chromiumPath }) => chromiumPath())" 2>/dev/null; }
+
+# The lints run early, so their output is kept for the end of the log.
+run_lints() { scripts/lint.sh 2>&1 | tee "$log/lints.output"; }
 
 # The binary then contains the node for tabs, as a released one does, and `tabs` checks its size.
 embed_release_tab() {
@@ -242,10 +246,10 @@ test_folder() {
     node -e "import('./tests/clients/lib/runner.mjs').then(({ runFolder }) => runFolder('$1', '$step')).then(process.exit)"
 }
 
-# Call trees, failed checks and storage layouts need a real compiler, so they have few unit tests.
+# The unit tests of call trees, failed checks and storage layouts have no real compiler.
 # This selection runs for every commit, however slow the machine is.
 test_debugger() {
-    test_files stacks/{lines,why,agreement}.test.mjs coverage/checks.test.mjs &&
+    test_files stacks/{lines,why,agreement,unsourced}.test.mjs coverage/checks.test.mjs &&
         PRALINE_COVERAGE_SETS=misleading,variables-5 test_files coverage/values.test.mjs
 }
 
@@ -271,6 +275,8 @@ test_metamask() { node tests/projects/install.mjs apps/metamask && test_files ap
 test_bundler() { scripts/npm_install.sh tests/projects/apps/bundler && test_files apps/bundler/test.mjs; }
 
 test_everyday_failures() { scripts/npm_install.sh tests/projects/stacks/everyday && test_files stacks/everyday/test.mjs; }
+
+test_protocols() { scripts/npm_install.sh tests/projects/stacks/everyday && test_files stacks/protocols/test.mjs; }
 
 test_anvils() { scripts/npm_install.sh tests/projects/anvils && test_files anvils/test.mjs; }
 

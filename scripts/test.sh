@@ -342,6 +342,11 @@ if grep -qs 'panicked at' "$log"/*.cargo; then
     echo "=== why Rust tests failed"
     grep -h -A8 'panicked at' "$log"/*.cargo | cut -c1-300 | head -80
 fi
+if grep -qs FAILED "$log/lints.result"; then
+    echo
+    echo "=== why the lints failed"
+    tail -n 80 "$log/lints.output" | cut -c1-300
+fi
 grep -hs '^ *FLAKY ' "$log"/*.cargo >>"$log/flaky"
 if [[ -s $log/flaky ]]; then
     echo
