@@ -12,6 +12,7 @@
 #                                                         the CPU of cheats, traces, loads, snapshots and reads, beside anvil
 #   scripts/bench.sh --instructions [--quick] [WORKLOAD…] their instructions, polls and allocations by valgrind, beside the last release
 #                                                         or the program in PRALINE_BASELINE; fails at 10 % more
+#   scripts/bench.sh --failures                           how long the client of a failing call waits, beside anvil
 #   scripts/bench.sh --gateway                            the pauses, the latency and the subscribers of a gateway, beside HAProxy
 #   scripts/bench.sh --growth [--quick] [SCENE…]          the cost of requests at ten times the size; fails above its floors
 #   scripts/bench.sh --month [--days N] [--blocks N] [--no-anvil] [--short]
@@ -32,6 +33,11 @@ program() {
     fi
 }
 
+if [[ "${1:-}" == --failures ]]; then
+    scripts/npm_install.sh tests/clients >&2
+    program
+    exec node benches/everyday/failures.mjs
+fi
 if [[ "${1:-}" == --everyday ]]; then
     shift
     scripts/npm_install.sh tests/clients >&2
