@@ -112,7 +112,7 @@ test('variables are read as they were at any block, and events by their kind', a
 
 test('a contract is deployed from its artifact', async () => {
   await open('contracts');
-  await page.getByLabel('Contract', { exact: true }).selectOption('Pool');
+  await page.getByRole('combobox', { name: 'Contract', exact: true }).selectOption('Pool');
   const deploy = page.locator('form', { has: button('Deploy') });
   for (const at of [0, 1]) await deploy.locator('input').nth(at).fill(traffic.cocoa.address);
   await button('Deploy', deploy).click();

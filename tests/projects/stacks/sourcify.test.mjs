@@ -31,7 +31,8 @@ test('all addresses of a failure are asked for at once, and a late response serv
   const waiting = [];
   const fork = await forkWith(t, (address, response) => waiting.push(() => response.end(JSON.stringify(verified(address)))));
   await assert.rejects(fork.call('eth_call', { to: ADDRESSES[0] }), /execution reverted/);
-  assert.equal(waiting.length, 10);
+  // The response does not wait for the explanation. No request is answered until all have arrived.
+  while (waiting.length < 10) await sleep(10);
   for (const respond of waiting) respond();
   while ((await fork.names()).includes(undefined)) await sleep(50);
   assert.deepEqual([await fork.names(), waiting.length], [ADDRESSES.map((address) => `Live${address.at(-1)}`).toReversed(), 10]);
