@@ -16,7 +16,8 @@ const root = join(import.meta.dirname, '..');
 const require = createRequire(join(root, 'tests/projects/package.json'));
 
 /**
- * The files of each package that have ABIs. Solady and Permit2 have only sources, which are compiled.
+ * The files of each package that have ABIs. Solady and Permit2 have only sources, which are
+ * compiled.
  * @type {Record<string, RegExp>}
  */
 const PACKAGES = {

@@ -242,8 +242,8 @@ impl Call {
         }
     }
 
-    /// Returns a copy of this call that sees the present chain and time for as long as it lives. Its
-    /// work outlives the call, and does not take the threads of the call's connection.
+    /// Returns a copy of this call that sees the present chain and time for as long as it lives.
+    /// Its work outlives the call, and does not take the threads of the call's connection.
     pub(crate) async fn captured(&self) -> Result<Self, RpcError> {
         let mut captured = Self {
             cancel: CancelFlag::within(&self.caller.quota.node_limits),

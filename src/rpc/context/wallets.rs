@@ -96,7 +96,8 @@ impl Context {
         })
     }
 
-    /// Returns whether a chain lies between a reset and the blocks that `--keep-wallets` adds to it.
+    /// Returns whether a chain lies between a reset and the blocks that `--keep-wallets` adds to
+    /// it.
     pub(super) fn is_amid_reset(&self, chain: &Chain) -> bool {
         let heights = self.node.wallets.heights.get();
         heights.is_some_and(|heights| self.is_main_chain() && heights.is_amid_reset(chain))

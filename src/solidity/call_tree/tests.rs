@@ -1,4 +1,5 @@
-//! Builds the trees of made-up code. `tests/projects/coverage` measures those of compiled contracts.
+//! Builds the trees of made-up code. `tests/projects/coverage` measures those of compiled
+//! contracts.
 
 #![allow(clippy::unwrap_used)]
 

@@ -19,7 +19,8 @@ pub(crate) struct Findings<'a> {
     pub(crate) choices: Vec<(Option<Span<'a>>, (Check, Presentation))>,
     /// The inner failure that has caused all that.
     pub(crate) culprit: Option<&'a Frame>,
-    /// Or else the index of the call that has returned the tested word, and the offset of that word.
+    /// Or else the index of the call that has returned the tested word, and the offset of that
+    /// word.
     pub(crate) result: Option<(usize, usize)>,
 }
 

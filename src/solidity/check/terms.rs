@@ -89,8 +89,8 @@ impl Term {
         self.layers().last().unwrap_or(self)
     }
 
-    /// Returns the terms from which it was computed and that are not computed themselves, each once.
-    /// Masks are left out.
+    /// Returns the terms from which it was computed and that are not computed themselves, each
+    /// once. Masks are left out.
     pub(super) fn inputs(&self) -> Vec<&Self> {
         let mut waiting = vec![self];
         let mut seen = HashSet::new();
@@ -99,7 +99,7 @@ impl Term {
             match &term.kind {
                 _ if !seen.insert(term.index) => {}
                 Kind::Computed(op::AND, _) if let Some(inner) = term.uncleaned() => {
-                    waiting.push(inner)
+                    waiting.push(inner);
                 }
                 Kind::Computed(_, operands) => waiting.extend(operands.iter().map(AsRef::as_ref)),
                 _ => inputs.push(term),

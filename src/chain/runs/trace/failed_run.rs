@@ -1,8 +1,8 @@
 //! Records the execution path that led to the failure of a transaction or a call, by executing it again.
 //!
 //! Of a frame's inner calls only the last one is kept, because a failure that travels up the stack comes from there.
-//! A run that records values also keeps the last few failures that a caller has caught, and the last
-//! calls that have returned a result.
+//! A run that records values also keeps the last few failures that a caller has caught, and the
+//! last calls that have returned a result.
 
 use super::{
     super::{

@@ -1,6 +1,7 @@
 //! Asks a Sourcify about the contracts of a fork's upstream network (`--fork-sources`).
 //!
-//! What is found is also remembered by the cluster, so other members and later starts need no request.
+//! What is found is also remembered by the cluster, so other members and later starts need no
+//! request.
 
 mod response;
 
