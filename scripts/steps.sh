@@ -73,6 +73,7 @@ step arm64                   weekly  alone           2000 "$projects pip +rust" 
 step windows                 weekly  alone            800 "$projects pip arm64 +rust"       test_windows
 step pauses                  weekly  alone            550 "$clients proxy +rust ~linux"     test_with_pauses
 step instructions            weekly  alone           3600 "+rust ~valgrind $projects"       env PRALINE= scripts/bench.sh --instructions
+step largest-requests        weekly  alone            900 'build +rust ~linux'              test_largest_requests
 step sweeps                  weekly  alone            300 'build +rust'                     test_whole_sweeps
 
 step fork-seeds              weekly  shared           700 'build +rust'                     test_fork_seeds
@@ -223,6 +224,12 @@ test_whole_sweeps() {
         rust_tests --test cluster -- archive_nodes_give_right_answers forks_dumps_and_restarts
 }
 
+# There are about 300 methods, and each run of the workflow sends other requests.
+test_largest_requests() {
+    local -x PRALINE_LARGEST_ROUNDS=320 PRALINE_LARGEST_SEED=${GITHUB_RUN_NUMBER:-0}
+    count_rust_tests cargo test --locked --no-fail-fast --test cluster -- security::largest --test-threads 2
+}
+
 test_fork_seeds() { PRALINE_FORK_SEEDS=2000 count_rust_tests cargo test --locked --workspace --lib -- completeness moving_keys; }
 
 # With both steps, the two systems also exchange a directory.
@@ -246,7 +253,6 @@ test_folder() {
     node -e "import('./tests/clients/lib/runner.mjs').then(({ runFolder }) => runFolder('$1', '$step')).then(process.exit)"
 }
 
-# The unit tests of call trees, failed checks and storage layouts have no real compiler.
 # This selection runs for every commit, however slow the machine is.
 test_debugger() {
     test_files stacks/{lines,why,agreement,unsourced}.test.mjs coverage/checks.test.mjs &&

@@ -3,17 +3,11 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    #[cfg(target_os = "linux")]
-    if [rlimit::Resource::DATA, rlimit::Resource::AS]
-        .iter()
-        .any(|resource| {
-            resource
-                .get_soft()
-                .is_ok_and(|limit| limit != rlimit::INFINITY)
-        })
-    {
+    if praline::cli::has_scarce_memory() {
         praline_allocator::map_sparingly();
+        praline_allocator::release_regularly(Some(praline::cli::is_mapped_out));
+    } else {
+        praline_allocator::release_regularly(None);
     }
-    praline_allocator::release_regularly();
     praline::cli::main()
 }

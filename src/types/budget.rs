@@ -1,5 +1,6 @@
 //! Limits the memory for buffered data: incoming requests, outgoing responses, lines to print.
 
+use crate::memory::User;
 use std::sync::{
     Arc,
     atomic::{AtomicUsize, Ordering},
@@ -12,6 +13,8 @@ pub struct ByteBudget(Arc<Count>);
 #[derive(Debug)]
 struct Count {
     limit: usize,
+    /// The user for which the reserved bytes count in the budget of the process.
+    user: Option<User>,
     reserved: AtomicUsize,
     refusals: AtomicUsize,
 }
@@ -26,8 +29,19 @@ pub struct Reservation {
 impl ByteBudget {
     /// Creates a budget of `limit` bytes.
     pub fn new(limit: usize) -> Self {
+        Self::with_user(limit, None)
+    }
+
+    /// Creates a budget whose reservations count for a user of the process's memory.
+    #[doc(hidden)]
+    pub fn of(user: User, limit: usize) -> Self {
+        Self::with_user(limit, Some(user))
+    }
+
+    fn with_user(limit: usize, user: Option<User>) -> Self {
         Self(Arc::new(Count {
             limit,
+            user,
             reserved: AtomicUsize::new(0),
             refusals: AtomicUsize::new(0),
         }))
@@ -36,6 +50,12 @@ impl ByteBudget {
     /// Returns the size of the whole budget, in bytes.
     pub fn limit(&self) -> usize {
         self.0.limit
+    }
+
+    /// Returns the bytes of all its reservations.
+    #[doc(hidden)]
+    pub fn reserved(&self) -> usize {
+        self.0.reserved.load(Ordering::Relaxed)
     }
 
     /// Returns how many reservations have failed. A large holder can poll this and release memory when it grows.
@@ -66,6 +86,9 @@ impl Reservation {
             count.refusals.fetch_add(1, order);
             return false;
         }
+        if let Some(user) = count.user {
+            user.add(more);
+        }
         self.bytes += more;
         true
     }
@@ -75,6 +98,9 @@ impl Drop for Reservation {
     fn drop(&mut self) {
         let count = &self.budget.0;
         count.reserved.fetch_sub(self.bytes, Ordering::Relaxed);
+        if let Some(user) = count.user {
+            user.subtract(self.bytes);
+        }
     }
 }
 

@@ -35,6 +35,7 @@ pub(super) fn run(flags: &GatewayFlags, printer: &Printer) -> Result<(), CliErro
         };
         let (listener, address) = listen(SocketAddr::new(flags.host, flags.port), &members).await?;
         printer.text(format!("A gateway to {}", urls.join(", ")));
+        crate::node::memory::start_measuring(0);
         Gateway::start(members, Box::new(report))
             .await?
             .serve(listener);

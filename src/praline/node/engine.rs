@@ -14,11 +14,12 @@ const POLLS_BETWEEN_EVENTS: u32 = 4;
 
 /// The stack of a thread that reads requests. Unoptimized code keeps many copies of a blob there, which do not fit
 /// the default of 2 MiB. A `ulimit` counts whole stacks, so they are no larger than needed.
-const REQUEST_STACK_BYTES: usize = if matches!(env!("PRALINE_BUILD_PROFILE").as_bytes(), b"debug") {
-    4 << 20
-} else {
-    2 << 20
-};
+pub(super) const REQUEST_STACK_BYTES: usize =
+    if matches!(env!("PRALINE_BUILD_PROFILE").as_bytes(), b"debug") {
+        4 << 20
+    } else {
+        2 << 20
+    };
 
 /// Builds the runtime for everything but the consensus.
 pub(crate) fn common_runtime(threads: usize) -> io::Result<Runtime> {

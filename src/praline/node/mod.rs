@@ -18,7 +18,7 @@ mod flusher;
 mod forking;
 pub mod listeners;
 mod member;
-mod memory;
+pub(crate) mod memory;
 mod metrics;
 mod no_peers;
 mod nodes;

@@ -8,6 +8,7 @@
 
 use parking_lot::Mutex;
 use praline_chain::{Chain, Footprint, Rejection, archive::Archive};
+use praline_types::memory::{Holding, User};
 use std::{
     collections::BTreeMap,
     sync::{
@@ -70,6 +71,7 @@ impl BranchMemory {
             first: chain.footprint(),
             snapshots: Mutex::new(praline_chain::SnapshotSizes::after(chain)),
             size,
+            counted: Holding::new(User::Branches),
             lent: Mutex::default(),
         }
     }
@@ -125,6 +127,8 @@ pub(crate) struct Account {
     first: Footprint,
     snapshots: Mutex<praline_chain::SnapshotSizes>,
     size: Arc<Size>,
+    /// Its own bytes in the budget of the process.
+    counted: Holding,
     /// The parts of its own bytes that branch points hold, oldest first.
     lent: Mutex<Vec<Arc<Part>>>,
 }
@@ -145,6 +149,7 @@ impl Account {
     fn set(&self, bytes: usize) {
         let (used, mut lent) = (&self.ledger.used, self.lent.lock());
         let before = self.size.own.swap(bytes, Relaxed);
+        self.counted.set(bytes);
         // One wrapping step, so that no reader sees both sizes added.
         used.fetch_add(bytes.wrapping_sub(before), Relaxed);
         while let Some(part) = lent.pop_if(|part| part.end > bytes) {

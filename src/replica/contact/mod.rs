@@ -205,17 +205,12 @@ impl Contact {
             .members
             .log
             .call(member, request.unwrap_or_default(), limit);
-        let pulse = |bytes: &[u8]| match message::decode_with::<(Response, Option<Pulse>), _>(bytes)
-        {
-            Ok(((_, pulse), memory)) => Some(pulse.map(|pulse| Pulse { memory, ..pulse })),
-            Err(_) => message::decode::<Response>(bytes).ok().map(|_| None),
-        };
         response
             .map(move |response| {
                 (
                     member,
                     asked_ms,
-                    response.ok().and_then(|bytes| pulse(&bytes)),
+                    response.ok().and_then(|bytes| read_pulse(&bytes)),
                 )
             })
             .boxed()
@@ -374,4 +369,23 @@ async fn run(weak: Weak<Contact>) -> Option<()> {
             }
         }
     }
+}
+
+/// Reads the response to a heartbeat. The inner `None` stands for a version that sends no pulse.
+#[allow(
+    clippy::option_option,
+    reason = "the outer one says whether the member has responded"
+)]
+fn read_pulse(bytes: &[u8]) -> Option<Option<Pulse>> {
+    let Ok(((_, pulse), memory)) =
+        message::decode_with::<(Response, Option<Pulse>), Option<MemoryUse>>(bytes)
+    else {
+        return message::decode::<Response>(bytes).ok().map(|_| None);
+    };
+
+    let largest = message::decode_with::<(Response, Option<Pulse>, Option<MemoryUse>), _>(bytes)
+        .ok()
+        .and_then(|(_, largest)| largest);
+    let memory = memory.map(|memory| MemoryUse { largest, ..memory });
+    Some(pulse.map(|pulse| Pulse { memory, ..pulse }))
 }

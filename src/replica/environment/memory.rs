@@ -1,5 +1,6 @@
 //! Decides when a process is too close to its memory limit to let its chains grow.
 
+use praline_types::memory::User;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -16,12 +17,20 @@ pub struct MemoryUse {
     pub used: u64,
     /// The bytes at which the system would stop it, after what other programs have taken.
     pub limit: u64,
+    /// What takes the largest part. It travels behind the figures, where older versions ignore it.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub largest: Option<User>,
 }
 
 impl MemoryUse {
     /// Creates a measurement.
     pub fn new(used: u64, limit: u64) -> Self {
-        Self { used, limit }
+        Self {
+            used,
+            limit,
+            largest: None,
+        }
     }
 
     /// Returns the bytes from which writes are refused.
@@ -74,6 +83,10 @@ impl fmt::Display for MemoryUse {
             "{} MiB of its limit of {} MiB are in use, and it needs the rest for requests",
             self.used >> 20,
             self.limit >> 20
-        )
+        )?;
+        match self.largest {
+            Some(user) => write!(f, "; the largest part is taken by {user}"),
+            None => Ok(()),
+        }
     }
 }

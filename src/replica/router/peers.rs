@@ -77,7 +77,9 @@ impl Router {
         self.wait_for(&self.shared.applied, index, limit_ms).await;
         let response = Response::Applied(self.shared.applied.applied());
         let pulse = self.shared.contact.get().map(|contact| contact.pulse());
-        message::encode(&(response, pulse, self.environment.memory())).unwrap_or_default()
+        let memory = self.environment.memory();
+        let largest_user = memory.and_then(|memory| memory.largest);
+        message::encode(&(response, pulse, memory, largest_user)).unwrap_or_default()
     }
 
     async fn serve_chain(&self, number: u64, request: Bytes, encoded: &[u8]) -> Bytes {

@@ -304,15 +304,18 @@ async fn retried<F: Future<Output = Result<Outcome, WriteError>>>(
 
 /// Returns the error of a load that has already changed the chain; `done` names the change.
 fn interrupted(error: WriteError, done: &str) -> WriteError {
+    let advice = format!("the chain has {done} already, so load the dump again");
     match error {
         WriteError::Rejected(rejection) => {
             let reason = rejection.to_string();
             let reason = reason.trim_end_matches("; nothing was changed");
-            let message = format!("{reason}; the chain has {done} already, so load the dump again");
-            Rejection::InvalidValue(message).into()
+            Rejection::InvalidValue(format!("{reason}; {advice}")).into()
         }
         WriteError::Unavailable(unavailable) => WriteError::Unavailable(Unavailable {
             may_happen: true,
+            outage: (unavailable.outage.as_ref()).map(|reason| {
+                format!("the load was interrupted, and {advice}. The reason: {reason}")
+            }),
             ..unavailable
         }),
     }

@@ -22,7 +22,7 @@ use crate::protocol::conventions::Conventions;
 use crate::protocol::{
     block_size::SHORT_BYTES,
     error::{Cause, RpcError},
-    format::{Json, joined, log, write_data},
+    format::{Json, joined, write_data},
     limits::{FILTER_IDLE_SECONDS, Group, Limits},
     params::{FilterCriteria, FilterRange},
     response::too_large,
@@ -34,7 +34,7 @@ use praline_replica::{EventHook, api::ChainEvent, branch::BranchHandle};
 use praline_types::Reservation;
 use rooms::{Owner, Rooms};
 use std::{ops::RangeInclusive, sync::Arc, time::Duration};
-use store::{ChainFilters, ChainId, Event, Filter, MAIN, SHARED, Store};
+use store::{ChainFilters, ChainId, Event, Filter, Loss, MAIN, SHARED, Store};
 
 /// The time without a poll after which a filter's client may be gone.
 const STALE: Duration = Duration::from_mins(5);
@@ -298,6 +298,23 @@ impl Filters {
         self.change(|chain| chain.remove(id))
     }
 
+    /// Explains a missing filter, if it was removed because it fell behind.
+    pub(crate) fn explain_loss(&self, id: &str, error: RpcError) -> RpcError {
+        if error != not_found() {
+            return error;
+        }
+        let message = match self.store.lock().loss_of(id) {
+            None => return error,
+            Some(Loss::Behind) => {
+                "its unread changes were too old or too many to keep (`server.filter_bytes_max`)"
+            }
+            Some(Loss::Memory) => "the node needed the memory of its unread changes",
+        };
+        RpcError::server(format!(
+            "filter not found: it was removed, because {message}"
+        ))
+    }
+
     /// Returns whether [`Self::changes`] needs a blocking thread.
     pub(crate) fn is_long(&self, id: &str) -> bool {
         self.change(|chain| {
@@ -380,14 +397,14 @@ impl<'a> Changes<'a> {
             match (kind, event) {
                 (FilterKind::Blocks, Event::Block(_, hash, _))
                 | (FilterKind::Transactions, Event::Transaction(hash)) => {
-                    changes.add(|out| write_data(out, hash.as_slice()));
+                    write_data(changes.next(), hash.as_slice());
                 }
                 (FilterKind::Logs(criteria), Event::Block(_, _, Some(block))) => {
-                    changes.add_logs(criteria, block, false);
+                    changes.add_logs(criteria, block, false)?;
                 }
                 (FilterKind::Logs(criteria), Event::Removed(blocks)) => {
                     for block in blocks {
-                        changes.add_logs(criteria, block, true);
+                        changes.add_logs(criteria, block, true)?;
                     }
                 }
                 (_, Event::RemovedPruned) if delivered.has_logs() => {
@@ -403,25 +420,29 @@ impl<'a> Changes<'a> {
         Ok(Json::raw(changes.out))
     }
 
-    fn add(&mut self, write: impl FnOnce(&mut Vec<u8>)) {
+    /// Begins another change, and returns the buffer for it.
+    fn next(&mut self) -> &mut Vec<u8> {
         if self.count > 0 {
             self.out.push(b',');
         }
         self.count += 1;
-        write(&mut self.out);
+        &mut self.out
     }
 
-    fn add_logs(&mut self, criteria: &FilterCriteria, block: &BlockRecord, removed: bool) {
+    fn add_logs(
+        &mut self,
+        criteria: &FilterCriteria,
+        block: &BlockRecord,
+        removed: bool,
+    ) -> Result<(), RpcError> {
+        let max_bytes = self.max_bytes;
         if covers(criteria.range, block) {
             for (entry, place) in logs::matching(block, &criteria.filter, removed) {
-                // The limit is already exceeded, so skip the remaining logs.
-                if self.out.len() > self.max_bytes {
-                    return;
-                }
                 self.delivered.note(block, removed);
-                self.add(|out| log(out, entry, &place));
+                logs::add_log(self.next(), entry, &place, max_bytes)?;
             }
         }
+        Ok(())
     }
 
     fn check(&self) -> Result<(), RpcError> {

@@ -9,7 +9,10 @@ use alloy::primitives::{B256, map::B256Map};
 use parking_lot::Mutex;
 use praline_chain::transaction::SignedTransaction;
 use praline_replica::api::ChainEvent;
-use praline_types::LogIndex;
+use praline_types::{
+    LogIndex,
+    memory::{Holding, User, kept_bytes},
+};
 use std::{
     collections::{HashMap, VecDeque},
     sync::Arc,
@@ -29,6 +32,7 @@ pub(crate) type ChainKey = Option<u64>;
 #[derive(Debug)]
 pub(crate) struct Journal {
     state: Mutex<State>,
+    memory: Holding,
     bytes_max: usize,
 }
 
@@ -79,6 +83,7 @@ impl Journal {
     pub(crate) fn new(bytes_max: usize) -> Self {
         Self {
             state: Mutex::default(),
+            memory: Holding::new(User::Journal),
             bytes_max,
         }
     }
@@ -169,11 +174,22 @@ impl Journal {
             bytes,
             expires: now + RETENTION,
         });
+        self.drop_old_records(state, now);
+    }
+
+    /// Frees what has expired or has to give way, also while no entries arrive.
+    pub(crate) fn tick(&self, now: Duration) {
+        self.drop_old_records(&mut self.state.lock(), now);
+    }
+
+    fn drop_old_records(&self, state: &mut State, now: Duration) {
         if now > state.wanted_until {
             state.wanted_until = Duration::ZERO;
         }
+
+        let bytes_max = kept_bytes(self.bytes_max);
         while let Some(oldest) = state.records.pop_front_if(|oldest| {
-            state.bytes > self.bytes_max || oldest.expires < now || state.wanted_until.is_zero()
+            state.bytes > bytes_max || oldest.expires < now || state.wanted_until.is_zero()
         }) {
             state.bytes -= oldest.bytes;
             state.forget_transactions(&oldest.events);
@@ -181,6 +197,7 @@ impl Journal {
                 span.base = span.base.max(oldest.index);
             }
         }
+        self.memory.set(state.bytes);
     }
 
     /// Returns the transaction of a kept event.

@@ -5,7 +5,7 @@ use crate::protocol::{
     error::RpcError,
     format::{Json, LogPlace, log},
     params::{FilterCriteria, FilterRange, LogFilter},
-    response::{count_unfinished, too_large},
+    response::{count_unfinished, make_room},
 };
 use alloy::{
     eips::{BlockId, BlockNumberOrTag},
@@ -19,6 +19,8 @@ use std::sync::Arc;
 const SHORT_RANGE: u64 = 16;
 /// The number of blocks after which a search yields to other work.
 const STEP_BLOCKS: u64 = 4096;
+/// An upper bound on the JSON of a log without its data, with the punctuation around it.
+const LOG_BYTES: usize = 768;
 
 /// Returns the logs of a block that match the filter.
 pub(crate) fn matching<'a>(
@@ -42,6 +44,18 @@ pub(crate) fn matching<'a>(
             .filter(|(_, entry)| filter.matches(entry))
             .map(move |(log_index, entry)| (entry, place(log_index)))
     })
+}
+
+/// Appends a log to a response of at most `max_bytes`.
+pub(crate) fn add_log(
+    response: &mut Vec<u8>,
+    entry: &Log,
+    place: &LogPlace<'_>,
+    max_bytes: usize,
+) -> Result<(), RpcError> {
+    make_room(response, LOG_BYTES + 2 * entry.data.data.len(), max_bytes)?;
+    log(response, entry, place);
+    Ok(())
 }
 
 /// The blocks of a filter, after validation.
@@ -185,10 +199,7 @@ impl Search {
             if self.found.len() > 1 {
                 self.found.push(b',');
             }
-            log(&mut self.found, entry, &place);
-            if self.found.len() > self.max_bytes {
-                return Err(too_large(self.max_bytes));
-            }
+            add_log(&mut self.found, entry, &place, self.max_bytes)?;
         }
         Ok(())
     }

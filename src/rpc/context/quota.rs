@@ -6,7 +6,7 @@ use crate::protocol::{
     params::Budget,
 };
 use praline_chain::limits::NodeLimits;
-use praline_types::{ByteBudget, Reservation};
+use praline_types::{ByteBudget, Reservation, memory::User};
 use std::sync::Arc;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
@@ -50,10 +50,13 @@ impl Quota {
             limits: limits.clone(),
             node_limits: Arc::new(limits.of_node()),
             lists: ByteBudget::new(limits.list_bytes(group).value),
-            responses: ByteBudget::new(limits.answer_bytes.max(limits.response_bytes)),
+            responses: ByteBudget::of(
+                User::Responses,
+                limits.answer_bytes.max(limits.response_bytes),
+            ),
             // The largest trace is in memory twice: as records and as JSON text.
             traces: ByteBudget::new(2 * limits.response_bytes + TRACES_FREE_BYTES),
-            events: ByteBudget::new(limits.filter_bytes),
+            events: ByteBudget::of(User::Filters, limits.filter_bytes),
             threads: threads_of_connection(limits),
             upstream: Semaphore::new(limits.fork_requests(group).value),
             preparations: Semaphore::new(limits.preparations(group).value),

@@ -4,6 +4,7 @@
 //! Two single writes also let others in. Long mining takes turns so that it blocks nobody, and a
 //! new fork is followed by settings that first need values from its network.
 
+use crate::protocol::error::{Cause, RpcError};
 use parking_lot::Mutex;
 use praline_chain::{Rejection, command::Outcome};
 use praline_replica::api::WriteError;
@@ -68,6 +69,17 @@ impl WriteAllowance {
             self.is_used.store(false, Relaxed);
         }
         written
+    }
+
+    /// Keeps a shortage of memory after the write from passing for a refusal, which a client would
+    /// answer by sending the write again.
+    pub(crate) fn explain(&self, error: RpcError) -> RpcError {
+        match error.cause() {
+            Some(Cause::Shortage(shortage)) if self.is_used.load(Relaxed) => RpcError::server(
+                format!("the call has taken effect, but its result is missing, because {shortage}"),
+            ),
+            _ => error,
+        }
     }
 
     pub(super) fn record(&self, outcome: &Outcome) {

@@ -19,10 +19,13 @@ use futures::{
     future::{AbortHandle, Either, abortable, select},
 };
 use praline_chain::cancel::CancelFlag;
+use praline_types::memory::Turn;
 use std::{sync::Arc, time::Duration};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 const COPIES_MAX: usize = 2;
+/// The pause before work asks again whether the process has the memory to run it.
+const TURN_CHECK: Duration = Duration::from_millis(5);
 
 /// A server's permits for blocking threads.
 #[derive(Debug)]
@@ -160,9 +163,16 @@ async fn run(
     let Ok(permit) = permits.acquire_owned().await else {
         return (stopping(), None);
     };
+    let turn = loop {
+        match Turn::try_take() {
+            Some(turn) => break turn,
+            None => host.sleep(TURN_CHECK).await,
+        }
+    };
+
     // The work may outlive its client's connection.
     let own = Arc::new(own);
-    let permits = (permit, outside, Arc::clone(&own));
+    let permits = (permit, outside, turn, Arc::clone(&own));
     let (done, result) = oneshot::channel();
     host.spawn_blocking(Box::new(move || {
         let _permits = permits;

@@ -11,22 +11,23 @@ use crate::{
         caller::Caller,
         traces::Deadline,
     },
-    methods::table::{Method, methods},
+    methods::{
+        parse_dump,
+        table::{Method, methods},
+    },
     protocol::{
         error::RpcError,
-        format::{Json, Limited},
+        format::{Json, Limited, shortage_in},
         params::{Argument, Fields, Input, Number},
     },
 };
 use praline_chain::{
     catalogue::{MAIN, Recipe},
     command::Cheat,
-    dump::{self, Dump, DumpError},
+    dump::{self, DumpError},
 };
-use praline_replica::{
-    chains::{ChainCost, ChainError, ChainSummary, Chains, HeldChain, NewChain},
-    load::LoadError,
-};
+use praline_replica::chains::{ChainCost, ChainError, ChainSummary, Chains, HeldChain, NewChain};
+use praline_types::memory::{Promise, User};
 use serde_json::{Value, json};
 use std::{io::ErrorKind, sync::Arc};
 
@@ -213,8 +214,8 @@ async fn create(call: Call, ChainOptions(mut new): ChainOptions) -> RpcResult {
                 (listing.recipe.network.clone(), listing.recipe.hardfork);
             new.recipe.chain_id = new.recipe.chain_id.or(listing.recipe.chain_id);
         } else {
-            copying = call.node.workers.copies.acquire().await.ok();
-            copy(&call, &chains, &from, &mut new).await?;
+            let turn = call.node.workers.copies.acquire().await.ok();
+            copying = Some((turn, copy(&call, &chains, &from, &mut new).await?));
         }
     }
     chains
@@ -226,12 +227,13 @@ async fn create(call: Call, ChainOptions(mut new): ChainOptions) -> RpcResult {
 }
 
 /// Gives a new chain the dump, the network and the rules of `NAME` or `NAME/branch/BRANCH`.
+/// The promise covers the dump.
 async fn copy(
     call: &Call,
     chains: &Chains,
     from: &str,
     new: &mut NewChain,
-) -> Result<(), RpcError> {
+) -> Result<Promise, RpcError> {
     let (name, branch) = from
         .split_once(branches::PREFIX)
         .map_or((from, None), |(name, branch)| (name, Some(branch)));
@@ -260,26 +262,23 @@ async fn copy(
     limits.run = std::time::Duration::MAX;
     let work = move || {
         let stopwatch = Deadline::new(host, &limits, Some(limits.run), cancel);
-        let mut json = Limited::new(limit.value);
+        let mut json = Limited::new(User::Dumps, limit.value);
         let options = dump::Options {
             historical_states: false,
             fork_flags: None,
         };
         match dump::write_traced(&view, options, &stopwatch, &mut json) {
-            Ok(()) => Ok(Dump::parse(&json.bytes).map_err(LoadError::from)?),
+            Ok(()) => parse_dump(json.bytes.into()),
             Err(DumpError::Write(error)) if error.kind() == ErrorKind::OutOfMemory => {
-                Err(RpcError::server(format!(
-                    "the dump of the source has more bytes than {limit}"
-                )))
+                let too_large = format!("the dump of the source has more bytes than {limit}");
+                Err(shortage_in(&error).map_or(RpcError::server(too_large), RpcError::from))
             }
             Err(error) => Err(RpcError::server(error.to_string())),
         }
     };
-    new.copied = Some((
-        call.run(work).await?,
-        chain.configured_spec().genesis.timestamp,
-    ));
-    Ok(())
+    let (dump, memory) = call.run(work).await?;
+    new.copied = Some((dump, chain.configured_spec().genesis.timestamp));
+    Ok(memory)
 }
 
 /// Removes a chain, and returns whether it existed.

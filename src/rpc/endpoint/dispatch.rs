@@ -13,7 +13,7 @@ use crate::{
     protocol::{
         error::RpcError,
         jsonrpc::{self, Malformed, Message, Request},
-        params::check_parameters,
+        params::admit_parameters,
         response::{Reply, ResponseMemory, ResponsePayload, too_large},
     },
 };
@@ -116,16 +116,28 @@ impl Endpoint {
         payload: ResponsePayload,
         memory: &ResponseMemory<'_>,
     ) -> ResponsePayload {
-        match memory.take(payload.response_bytes(request.id.unwrap_or_default())) {
-            Err(error) if !payload.is_short() => {
-                let method = self.methods.get(&*request.method);
-                if method.is_some_and(|method| method.drains_filter) {
-                    Box::pin(methods::remove_drained_filter(&self.context, request)).await;
-                }
-                self.refusal(error)
-            }
-            _ => payload,
+        if payload.is_short() {
+            drop(memory.take(payload.response_bytes(request.id.unwrap_or_default())));
+            return payload;
         }
+
+        // A write has happened by now, so a shortage of the process must not hide its result.
+        let method = self.methods.get(&*request.method);
+        let bytes = payload.response_bytes(request.id.unwrap_or_default());
+        let taken = if method.is_some_and(|method| method.concurrency != Concurrency::Reads) {
+            memory.take(bytes)
+        } else {
+            memory.take_unless_short(bytes)
+        };
+        let Err(error) = taken else {
+            return payload;
+        };
+
+        drop(payload);
+        if method.is_some_and(|method| method.drains_filter) {
+            Box::pin(methods::remove_drained_filter(&self.context, request)).await;
+        }
+        self.refusal(error)
     }
 
     /// Runs the method of a request, with logs and metrics.
@@ -260,9 +272,12 @@ impl Endpoint {
     ) -> Result<Vec<u8>, RpcError> {
         let params = request.params;
         let limit = self.context.node.limits.parameter_bytes(caller.quota.group);
-        check_parameters(params.unwrap_or_default(), limit)?;
+        let _memory = admit_parameters(params.unwrap_or_default(), limit, || {
+            method.entry_bytes_max()
+        })?;
         let (mut call, _cancel) = Call::new(&self.context, name, caller);
-        call.allowance = method.allowance();
+        let allowance = method.allowance();
+        call.allowance.clone_from(&allowance);
         if let Some(attempt) = &caller.attempt
             && method.concurrency != Concurrency::Reads
         {
@@ -293,10 +308,13 @@ impl Endpoint {
             tracing::error!(method = name, "a method panicked");
             return Err(RpcError::internal("the method failed inside the node"));
         };
-        let (json, limit) = (
-            result?.into_bytes(),
-            self.context.node.limits.response_bytes,
-        );
+        let result = match allowance {
+            Some(allowance) => result.map_err(|error| allowance.explain(error)),
+            None => result,
+        };
+
+        let json = result?.into_bytes();
+        let limit = self.context.node.limits.response_bytes;
         if json.len() > limit {
             return Err(too_large(limit));
         }

@@ -134,8 +134,12 @@ impl Urls {
             })
     }
 
-    /// Removes expired filters, branches and chaos URLs, and frees what subscribers of branches have left.
+    /// Removes expired filters, branches and chaos URLs, and frees what subscribers of branches
+    /// have left, and whatever has to give way because memory is short.
     pub(crate) fn tick(&self) {
+        let node = self.main.node();
+        node.journal.tick(node.host.uptime());
+        node.kept_failures.tick();
         self.main.context().filters.tick();
         self.branches
             .map(|_, _, branch| branch.events.free_unused());

@@ -5,7 +5,7 @@ use crate::{
         access::Access,
         call::{Call, RpcResult},
         session::Session,
-        steps::WriteAllowance,
+        steps::{WITH_SEVERAL_WRITES, WriteAllowance},
     },
     protocol::{
         error::RpcError,
@@ -13,7 +13,11 @@ use crate::{
     },
 };
 use futures::future::BoxFuture;
-use praline_chain::{Chain, view::View};
+use praline_chain::{
+    Chain,
+    load::{PART_BYTES, STEP_BYTES_MAX},
+    view::View,
+};
 use praline_replica::api::ClusterStatus;
 use std::{any::type_name, sync::Arc};
 
@@ -290,6 +294,18 @@ impl Method {
     pub(crate) fn allowance(&self) -> Option<Arc<WriteAllowance>> {
         self.writes()
             .then(|| Arc::new(WriteAllowance::of(self.names[0])))
+    }
+
+    /// Returns the size of the largest entry that a call can write to the log.
+    pub(crate) fn entry_bytes_max(&self) -> usize {
+        // A load estimates its entries once it has read the dump.
+        if !self.writes() || self.names[0] == "anvil_loadState" {
+            0
+        } else if WITH_SEVERAL_WRITES.contains(&self.names[0]) {
+            PART_BYTES
+        } else {
+            STEP_BYTES_MAX
+        }
     }
 
     /// Calls the method with the JSON text of its parameters.

@@ -1,7 +1,9 @@
 //! Estimates the memory size of blocks, to enforce limits and to decide when to use a blocking thread.
 
+use super::{error::RpcError, response::promise_response};
 use praline_chain::{block::BlockRecord, transaction::SignedTransaction};
 use praline_replica::api::ChainEvent;
+use praline_types::memory::Promise;
 
 /// The total size of blocks that may be searched or formatted without a blocking thread, in bytes.
 pub(crate) const SHORT_BYTES: usize = 256 * 1024;
@@ -19,6 +21,17 @@ pub(crate) fn is_large(block: &BlockRecord) -> bool {
 /// Subtracts a block's size from `bytes`. Returns `None` as soon as the block turns out to be larger.
 pub(crate) fn left_after(block: &BlockRecord, bytes: usize) -> Option<usize> {
     sizes(block).try_fold(bytes, usize::checked_sub)
+}
+
+/// Asks for the memory of a response with the whole transactions of a block.
+pub(crate) fn promise_block(block: &BlockRecord) -> Result<Promise, RpcError> {
+    promise_response(json_bytes(block), usize::MAX)
+}
+
+/// Returns the approximate size of a block's whole transactions as JSON.
+pub(crate) fn json_bytes(block: &BlockRecord) -> usize {
+    let sizes = block.transactions.iter().map(|tx| transaction_bytes(tx));
+    2 * sizes.sum::<usize>()
 }
 
 /// Returns the approximate size of a transaction in memory.

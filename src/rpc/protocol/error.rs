@@ -113,6 +113,8 @@ pub(crate) enum Cause {
     /// A method that traces has not found its block.
     UnknownBlock,
     UnknownFilter,
+    /// The process lacks the memory for a request or for its response.
+    Shortage(praline_types::memory::Shortage),
     BeyondHead {
         number: u64,
         head: u64,

@@ -1,9 +1,12 @@
 //! Builds responses and limits their memory, so that clients that do not read cannot exhaust it. A large result moves
 //! from the method to the socket without being copied.
 
-use super::error::RpcError;
+use super::error::{Cause, RpcError};
 use parking_lot::Mutex;
-use praline_types::{ByteBudget, Reservation};
+use praline_types::{
+    ByteBudget, Reservation,
+    memory::{Promise, Shortage, User, check_held, grow_buffer},
+};
 use std::{borrow::Cow, sync::Arc};
 
 /// The size up to which a message's responses are not counted. Most responses are smaller.
@@ -22,6 +25,32 @@ pub(crate) fn too_large(limit: usize) -> RpcError {
     RpcError::server(format!(
         "response too large: more than {limit} bytes (`server.response_bytes_max`); ask for less at once"
     ))
+}
+
+impl From<Shortage> for RpcError {
+    fn from(shortage: Shortage) -> Self {
+        Self::limit_exceeded(format!(
+            "{shortage}; ask for less, try again later, or give the node more memory"
+        ))
+        .because(Cause::Shortage(shortage))
+    }
+}
+
+/// Makes room for `more` bytes in a growing response, unless it has exceeded `limit` already.
+pub(crate) fn make_room(response: &mut Vec<u8>, more: usize, limit: usize) -> Result<(), RpcError> {
+    if response.len() > limit {
+        return Err(too_large(limit));
+    }
+    let bytes_max = limit.saturating_add(more);
+    Ok(grow_buffer(response, more, bytes_max, User::Responses)?)
+}
+
+/// Asks for the memory of a response of about `bytes`, whose buffer will double as it grows.
+pub(crate) fn promise_response(bytes: usize, limit: usize) -> Result<Promise, RpcError> {
+    if bytes > limit {
+        return Err(too_large(limit));
+    }
+    Ok(Promise::of(User::Responses, bytes / 2 * 5)?)
 }
 
 /// Reserves memory for a partially built list while other work runs.
@@ -97,6 +126,14 @@ impl<'a> ResponseMemory<'a> {
         }
         used.bytes = sum;
         Ok(())
+    }
+
+    /// Reserves memory like [`Self::take`], and also fails if the process needs that memory back.
+    pub(crate) fn take_unless_short(&self, bytes: usize) -> Result<(), RpcError> {
+        if bytes > UNCOUNTED || self.used.lock().bytes > UNCOUNTED {
+            check_held(self.budget.reserved().saturating_add(bytes))?;
+        }
+        self.take(bytes)
     }
 }
 

@@ -5,7 +5,10 @@
 //! other sites each have their own [`Incoming`]. So all large requests together use at most twice
 //! [`Limits::incoming_bytes`](crate::protocol::limits::Limits), plus one exempt body per group.
 
-use praline_types::{ByteBudget, Reservation};
+use praline_types::{
+    ByteBudget, Reservation,
+    memory::{Promise, Shortage, User, grow_buffer},
+};
 use std::{
     io,
     pin::Pin,
@@ -31,6 +34,8 @@ const GROWTH: usize = 4;
 /// The time limit for an unfinished WebSocket message while others wait for memory. Also the interval over which the
 /// speed of a small body is measured.
 const TIME_MAX: Duration = Duration::from_secs(30);
+/// The growth after which a WebSocket message asks again whether the process has room for it.
+const MESSAGE_STEP_BYTES: usize = 1 << 20;
 /// The interval between two attempts to reserve memory.
 const RETRY_INTERVAL: Duration = Duration::from_millis(10);
 
@@ -46,7 +51,7 @@ pub(crate) struct Incoming {
 impl Incoming {
     pub(crate) fn new(bytes: usize) -> Self {
         Self {
-            budget: ByteBudget::new(bytes),
+            budget: ByteBudget::of(User::Requests, bytes),
             exempt: Arc::new(Semaphore::new(1)),
         }
     }
@@ -106,16 +111,18 @@ pub(super) struct Body<'a> {
 }
 
 impl Body<'_> {
-    /// Adds a part, after waiting for its memory.
-    pub(super) async fn add(&mut self, part: &[u8]) {
+    /// Adds a part, after waiting for its memory. Fails if the process lacks that memory.
+    pub(super) async fn add(&mut self, part: &[u8]) -> Result<(), Shortage> {
         let size = self.bytes.len() + part.len();
         if size > self.bytes.capacity() {
             let capacity = self.reserve(size).await;
-            self.bytes.reserve_exact(capacity - self.bytes.len());
+            let more = capacity - self.bytes.len();
+            grow_buffer(&mut self.bytes, more, capacity, User::Requests)?;
             // Time spent waiting for memory does not count against the client.
             self.restart_interval();
         }
         self.bytes.extend_from_slice(part);
+        Ok(())
     }
 
     /// Waits for memory for `size` bytes, and returns the new capacity.
@@ -182,7 +189,15 @@ impl Unfinished {
         if self.bytes == 0 {
             self.since = (Instant::now(), self.budget.refusals());
         }
+        let steps_before = self.bytes / MESSAGE_STEP_BYTES;
         self.bytes += bytes;
+
+        // The socket's reader doubles its buffer, and then copies the message out of it.
+        let is_next_step = self.bytes / MESSAGE_STEP_BYTES > steps_before;
+        if is_next_step && Promise::of(User::Requests, 2 * self.bytes).is_err() {
+            return false;
+        }
+
         let more = self.counted.as_ref().map_or(self.bytes, |_| bytes);
         self.bytes <= UNCOUNTED || grow(&mut self.counted, &self.budget, more)
     }
@@ -327,9 +342,9 @@ mod tests {
         let incoming = Incoming::new(1_000_000);
         let mut slow: Vec<_> = (0..100).map(|_| incoming.body(900_000)).collect();
         for body in &mut slow {
-            body.add(b"[").await;
+            body.add(b"[").await.unwrap();
         }
-        incoming.body(900_000).add(&vec![0; 900_000]).await;
+        incoming.body(900_000).add(&vec![0; 900_000]).await.unwrap();
         assert_eq!(incoming.refusals(), 0);
     }
 
@@ -337,7 +352,7 @@ mod tests {
     async fn read(incoming: &Incoming) -> usize {
         let mut body = incoming.body(900_000);
         for _ in 0..90 {
-            body.add(&[0; 10_000]).await;
+            body.add(&[0; 10_000]).await.unwrap();
             tokio::task::yield_now().await;
         }
         body.finish().0.len()
@@ -357,12 +372,12 @@ mod tests {
         let incoming = Incoming::new(10_000_000);
         let (mut slow, mut fast) = (incoming.body(5_000_000), incoming.body(5_000_000));
         let part = vec![0; SPEED_BYTES];
-        slow.add(&part).await;
-        fast.add(&part[..100_000]).await;
+        slow.add(&part).await.unwrap();
+        fast.add(&part[..100_000]).await.unwrap();
         for is_wanted in [false, true] {
             sleep(SPEED_INTERVAL).await;
-            slow.add(b" ").await;
-            fast.add(&part).await;
+            slow.add(b" ").await.unwrap();
+            fast.add(&part).await.unwrap();
             if is_wanted {
                 assert!(incoming.budget.reserve(10_000_000).is_none());
             }
@@ -375,7 +390,7 @@ mod tests {
     async fn a_slow_body_with_little_memory_has_half_a_minute() {
         let incoming = Incoming::new(1_000_000);
         let mut slow = incoming.body(100_000);
-        slow.add(&vec![0; 50_000]).await;
+        slow.add(&vec![0; 50_000]).await.unwrap();
         assert!(incoming.budget.reserve(1_000_000).is_none());
         for is_over in [false, true] {
             sleep(TIME_MAX / 2).await;

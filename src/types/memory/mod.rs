@@ -1,20 +1,55 @@
-//! Divides the memory of a process among the caches and the traces of all its members.
+//! The one memory budget of a process, on which all its members draw.
 //!
-//! The program measures its memory and sets these shares. Until it does, nothing is limited.
+//! The budget is the memory that the process really has left. The program [tells how to
+//! measure](measure_with) it, and until then nothing is limited. Work that is about to allocate
+//! much memory asks first, with a [`Promise`] or with [`grow_buffer`]. What is only kept for later
+//! gives way: caches shrink first, and then whatever [clients have not read](kept_bytes).
 //!
-//! *Invariant.* The shares never change the result of a log entry.
+//! *Invariant.* The budget never changes the result of a log entry.
 
-use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+mod users;
+mod work;
+
+use std::sync::atomic::{AtomicU8, AtomicUsize, Ordering::Relaxed};
+pub use users::{Holding, User, largest_user, take_work_peak};
+pub use work::{
+    Free, Promise, Shortage, TraceShare, Turn, check_held, grow_buffer, measure_with, promise_load,
+    write_bytes,
+};
+
+/// What each list of unread events may keep while memory is short, so that a client that is up to
+/// date loses nothing.
+const KEPT_BYTES_MIN: usize = 2 << 20;
 
 static CACHE_PERCENT: AtomicUsize = AtomicUsize::new(100);
 static TRACE_BYTES_MAX: AtomicUsize = AtomicUsize::new(usize::MAX);
-static TRACE_BYTES: AtomicUsize = AtomicUsize::new(0);
-static TRACE_PEAK_BYTES: AtomicUsize = AtomicUsize::new(0);
+static PRESSURE: AtomicU8 = AtomicU8::new(Pressure::None as u8);
 
-/// Sets how much of its full size each cache may use, and the memory for all traces together.
+/// How close a process is to its limit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Pressure {
+    /// All executions that may run at once have room.
+    None,
+    /// An execution may have to wait until others have ended.
+    Low,
+    /// The process is about to refuse writes.
+    High,
+}
+
+/// Sets how much of its full size each cache may use, and a limit on all traces together.
 pub fn set_shares(cache_percent: usize, trace_bytes: usize) {
     CACHE_PERCENT.store(cache_percent, Relaxed);
     TRACE_BYTES_MAX.store(trace_bytes, Relaxed);
+}
+
+/// Notes the result of the program's regular measurement.
+pub fn set_pressure(pressure: Pressure) {
+    PRESSURE.store(pressure as u8, Relaxed);
+}
+
+fn pressure() -> Pressure {
+    [Pressure::None, Pressure::Low, Pressure::High][usize::from(PRESSURE.load(Relaxed))]
 }
 
 /// Returns the present limit of a cache that has `full_bytes` where memory is plentiful.
@@ -25,31 +60,17 @@ pub fn cache_bytes(full_bytes: usize) -> usize {
     }
 }
 
-/// Returns the most memory that traces have held since the last call.
+/// Returns the present limit of something that a client would miss, such as the unread changes of
+/// its filter. It is `configured_bytes`, unless the process is about to refuse writes.
+pub fn kept_bytes(configured_bytes: usize) -> usize {
+    if pressure() == Pressure::High {
+        configured_bytes.min(KEPT_BYTES_MIN)
+    } else {
+        configured_bytes
+    }
+}
+
+/// Returns [`take_work_peak`], which includes the traces.
 pub fn take_trace_peak() -> usize {
-    TRACE_PEAK_BYTES.swap(TRACE_BYTES.load(Relaxed), Relaxed)
-}
-
-/// The memory of one trace, which is free again when this is dropped.
-#[derive(Debug, Default)]
-pub struct TraceShare(usize);
-
-impl TraceShare {
-    /// Takes `more` bytes, and returns whether the process had them.
-    pub fn grow(&mut self, more: usize) -> bool {
-        let limit = TRACE_BYTES_MAX.load(Relaxed);
-        let grown = |bytes: usize| bytes.checked_add(more).filter(|sum| *sum <= limit);
-        let Ok(before) = TRACE_BYTES.fetch_update(Relaxed, Relaxed, grown) else {
-            return false;
-        };
-        TRACE_PEAK_BYTES.fetch_max(before + more, Relaxed);
-        self.0 += more;
-        true
-    }
-}
-
-impl Drop for TraceShare {
-    fn drop(&mut self) {
-        TRACE_BYTES.fetch_sub(self.0, Relaxed);
-    }
+    take_work_peak()
 }

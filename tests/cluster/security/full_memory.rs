@@ -188,5 +188,6 @@ async fn the_leader_refuses_for_a_smaller_follower() {
     cluster.lead(0).await;
     let refusal = fill(&mut Connection::open(cluster.nodes[0].rpc).await.unwrap()).await;
     assert!(refusal.contains("node3 is short of memory"), "{refusal}");
+    assert!(refusal.contains("is taken by the chains"), "{refusal}");
     cluster.nodes[2].ask("anvil_reset", json!([])).await;
 }

@@ -4,6 +4,7 @@ mod abuse;
 mod contracts;
 mod door;
 mod full_memory;
+mod largest;
 mod limits;
 mod memory;
 mod secrets;

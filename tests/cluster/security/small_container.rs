@@ -106,7 +106,8 @@ async fn a_large_trace_gives_way_before_a_write_does() {
             .map(drop)
             .map_err(|error| error.to_string())
     };
-    // This trace has about 100 MiB, which a larger node would send.
+    // This trace has about 100 MiB, which a node with more room would send.
+    set_tmpfs_mib(group.path(), 140);
     assert!(trace(5_500_000).await.unwrap_err().contains("more memory"));
     node.ask("evm_mine", json!([])).await;
     trace(600_000).await.unwrap();

@@ -44,7 +44,7 @@ mod write;
 use crate::command::{Cheat, Write};
 use crate::{
     Chain, ForkRecord, Rejection, archive::store::StoreError, command::load::LoadPart,
-    dump::recorded::Trace, fork::genesis_parts_except,
+    dump::recorded::Trace, fork::genesis_parts_except, state::StateRead as _,
 };
 use alloy::{
     consensus::{Header, ReceiptEnvelope},
@@ -279,6 +279,27 @@ impl Dump {
             Some(extension) => extension.fork.is_none(),
             None => self.first_header().is_some_and(is_genesis),
         }
+    }
+
+    /// Estimates the memory of the accounts, codes and slots that a load would add to a chain.
+    #[doc(hidden)]
+    pub fn added_state_bytes(&self, chain: &Chain) -> usize {
+        const ACCOUNT_BYTES: usize = 200;
+        const SLOT_BYTES: usize = 160;
+
+        let state = chain.state();
+        let sizes = self.accounts.iter().map(|(address, account)| {
+            let Ok(Some(_)) = state.account(*address) else {
+                return ACCOUNT_BYTES + account.code.len() + SLOT_BYTES * account.storage.len();
+            };
+            let is_set = |slot: &&U256| {
+                state
+                    .storage(*address, **slot)
+                    .is_ok_and(|value| !value.is_zero())
+            };
+            SLOT_BYTES * account.storage.keys().filter(|slot| !is_set(slot)).count()
+        });
+        sizes.sum()
     }
 
     /// Returns whether the dump has an account.

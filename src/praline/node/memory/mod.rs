@@ -1,12 +1,14 @@
-//! Keeps the one memory budget of this process, and scales the caches, the traces and the default
-//! limits to it.
+//! Measures this process for [its memory budget](praline_types::memory), and scales the caches and
+//! the default limits to it.
 
 mod system;
 
 use crate::config::Config;
 use parking_lot::Mutex;
 use praline_replica::environment::MemoryUse;
-use praline_types::memory::{set_shares, take_trace_peak};
+use praline_types::memory::{
+    Free, Pressure, User, largest_user, measure_with, set_pressure, set_shares, take_work_peak,
+};
 use std::{
     collections::VecDeque,
     fs,
@@ -30,10 +32,16 @@ const BRANCHES_SHARE: u64 = 8;
 const SNAPSHOT_BYTES: u64 = 8 << 10;
 /// The memory for each member from which its caches have their full size.
 const FULL_CACHES_BYTES: u64 = 2 << 30;
-/// The memory that traces may always use, so that stack traces work on a full node.
-const TRACE_BYTES_MIN: u64 = 16 << 20;
-/// The time after the end of a trace within which the allocator returns its memory.
-const TRACE_LINGERS: Duration = Duration::from_secs(3);
+/// Up to this limit, the memory that the allocator keeps for later would be missed.
+const SCARCE_BYTES: u64 = 2 << 30;
+/// With this much free memory, executions need not measure the process before they begin.
+const RELAXED_BYTES: u64 = 768 << 20;
+/// What the members of a process map at once for a block full of logs.
+const MAPPED_OUT_BYTES: u64 = 128 << 20;
+/// The part of the reserve that a load may use, so that it ends even if its estimate was too low.
+const LOAD_SLACK_BYTES: u64 = 24 << 20;
+/// The time after the end of a request within which the allocator returns its memory.
+const WORK_LINGERS: Duration = Duration::from_secs(3);
 /// The fastest growth that the guard expects. A measurement holds until that could use up the room.
 const GROWTH_BYTES_PER_MS: u64 = 2 << 20;
 /// The shortest time between two warnings in the log.
@@ -46,13 +54,43 @@ fn read_file(path: &Path) -> Option<String> {
     fs::read_to_string(path).ok()
 }
 
+/// Returns whether a `ulimit` applies, or the process may use only little memory.
+pub(crate) fn is_scarce() -> bool {
+    system::has_ulimit() || LIMITS.lowest <= SCARCE_BYTES
+}
+
+/// Returns whether a `ulimit` leaves too little to map the large objects of a few writes.
+pub(crate) fn is_mapped_out() -> bool {
+    let status = read_file(Path::new("/proc/self/status"));
+    let room = status.and_then(|status| system::room_below_ulimit(&status));
+    room.is_some_and(|room| room < MAPPED_OUT_BYTES)
+}
+
+/// Lets large requests ask for their memory, in a process that runs this many members.
+pub(crate) fn start_measuring(members: usize) {
+    if cfg!(target_os = "linux") {
+        measure_with(measure_free, members);
+    }
+}
+
+fn measure_free() -> Option<Free> {
+    let mut free = LIMITS.measure_free(&read_file)?;
+    free.for_data = to_usize(LIMITS.measure(&read_file)?.room());
+    Some(free)
+}
+
+fn to_usize(bytes: u64) -> usize {
+    usize::try_from(bytes).unwrap_or(usize::MAX)
+}
+
 /// Lowers the budgets that a config leaves at their defaults, for a process with this many members.
 pub(super) fn scale_defaults(config: &mut Config, members: usize) {
     *GAUGE.lock() = Gauge {
         members: members as u64,
         ..Gauge::default()
     };
-    // The first measurement sets the shares of caches and traces.
+    start_measuring(members);
+    // The first measurement sets the share of the caches.
     in_use();
     let limit = LIMITS.lowest;
     let chains_share = if limit < SMALL_PROCESS_BYTES {
@@ -81,11 +119,7 @@ pub(super) fn in_use() -> Option<MemoryUse> {
     if !cfg!(target_os = "linux") {
         return None;
     }
-    let (mut gauge, now) = (GAUGE.lock(), Instant::now());
-    match gauge.last {
-        Some((memory, valid_until)) if now < valid_until => Some(memory),
-        _ => gauge.measure(now),
-    }
+    GAUGE.lock().current()
 }
 
 #[derive(Debug, Default)]
@@ -93,19 +127,29 @@ struct Gauge {
     members: u64,
     /// The last measurement, and the time until which it holds.
     last: Option<(MemoryUse, Instant)>,
-    /// The recent peaks of the traces' memory, oldest first.
-    trace_peaks: VecDeque<(Instant, u64)>,
+    /// The recent peaks of the requests' memory, oldest first.
+    work_peaks: VecDeque<(Instant, u64)>,
     warned: Option<Instant>,
 }
 
 impl Gauge {
+    fn current(&mut self) -> Option<MemoryUse> {
+        let now = Instant::now();
+        match self.last {
+            Some((memory, valid_until)) if now < valid_until => Some(memory),
+            _ => self.measure(now),
+        }
+    }
+
     fn measure(&mut self, now: Instant) -> Option<MemoryUse> {
         let mut memory = LIMITS.measure(&read_file)?;
-        // The reserve exists for traces, so they do not count as long as half of it stays free.
+        memory.largest = Some(largest_user(to_usize(memory.used)));
+
+        // The reserve exists for requests, so they do not count as long as half of it stays free.
+        let slack = (User::Dumps.bytes() as u64).min(LOAD_SLACK_BYTES);
+        let work_bytes = self.recent_work_bytes(now) + slack;
         let reserve = memory.limit - memory.usable();
-        memory.used = memory
-            .used
-            .saturating_sub(self.recent_trace_bytes(now).min(reserve / 2));
+        memory.used = memory.used.saturating_sub(work_bytes.min(reserve / 2));
         self.share(memory);
         if self
             .warned
@@ -120,30 +164,31 @@ impl Gauge {
         Some(memory)
     }
 
-    fn recent_trace_bytes(&mut self, now: Instant) -> u64 {
-        self.trace_peaks.retain(|(at, _)| now - *at < TRACE_LINGERS);
-        self.trace_peaks.push_back((now, take_trace_peak() as u64));
-        self.trace_peaks
-            .iter()
-            .map(|(_, bytes)| *bytes)
-            .fold(0, u64::max)
+    fn recent_work_bytes(&mut self, now: Instant) -> u64 {
+        self.work_peaks.retain(|(at, _)| now - *at < WORK_LINGERS);
+        self.work_peaks.push_back((now, take_work_peak() as u64));
+        let peaks = self.work_peaks.iter().map(|(_, bytes)| *bytes);
+        peaks.fold(0, u64::max)
     }
 
-    /// Sets the shares of caches and traces, which both give way before a write is refused.
+    /// Decides what gives way before a write is refused. Caches go first, and large traces and
+    /// unread events follow.
     fn share(&self, memory: MemoryUse) {
         let cache_percent = if memory.is_tight() {
             0
         } else {
             memory.limit / self.members.max(1) / (FULL_CACHES_BYTES / 100)
         };
-        // A growing trace is copied, so for a moment it needs more than it has reserved.
-        let trace_bytes = if memory.warning().is_some() {
-            TRACE_BYTES_MIN
+        let is_short = memory.warning().is_some();
+        let trace_bytes = if is_short { 0 } else { usize::MAX };
+        set_shares(to_usize(cache_percent), trace_bytes);
+
+        set_pressure(if is_short {
+            Pressure::High
+        } else if memory.limit.saturating_sub(memory.used) < RELAXED_BYTES {
+            Pressure::Low
         } else {
-            (memory.limit - memory.used) / 4
-        };
-        let [cache_percent, trace_bytes] =
-            [cache_percent, trace_bytes].map(|share| usize::try_from(share).unwrap_or(usize::MAX));
-        set_shares(cache_percent, trace_bytes);
+            Pressure::None
+        });
     }
 }

@@ -1,6 +1,9 @@
 //! Reads the limits on this process's memory, and the usage in the scope of each limit.
 
+use super::to_usize;
+use crate::node::engine::REQUEST_STACK_BYTES;
 use praline_replica::environment::MemoryUse;
+use praline_types::memory::Free;
 use std::path::{Path, PathBuf};
 
 /// The memory that a system is taken to have if it does not tell.
@@ -66,16 +69,48 @@ impl MemoryLimits {
         let status = read(Path::new("/proc/self/status"))?;
         let resident = bytes_after("RssAnon:", &status)?;
         let usable = MemoryUse::new(resident, self.lowest).usable();
+        let own = MemoryUse::new(under_ulimit(&status, resident, usable), self.lowest);
+        self.in_shared_scopes(read, resident)
+            .chain([own])
+            .min_by_key(MemoryUse::room)
+    }
+
+    /// Returns how much the process can allocate before any of the limits stops it.
+    pub(super) fn measure_free(&self, read: ReadFile<'_>) -> Option<Free> {
+        let status = read(Path::new("/proc/self/status"))?;
+        let resident = bytes_after("RssAnon:", &status)?;
+        let scopes = self.in_shared_scopes(read, resident);
+        let untouched = scopes
+            .map(|scope| scope.limit.saturating_sub(scope.used))
+            .min();
+        let untouched = untouched.unwrap_or(u64::MAX);
+        let unmapped = room_below_ulimit(&status)
+            .unwrap_or(u64::MAX)
+            .min(untouched);
+
+        // The allocator never unmaps the arenas of small objects, but it reuses their free pages.
+        let stacks = number_after("Threads:", &status)? * REQUEST_STACK_BYTES as u64;
+        let idle = bytes_after("VmData:", &status)?.saturating_sub(resident + stacks);
+
+        let mut free = Free::default();
+        free.unmapped = to_usize(unmapped);
+        free.reusable = to_usize(idle.min(untouched - unmapped));
+        free.used = to_usize(resident);
+        Some(free)
+    }
+
+    /// Returns the usage and the limit of the machine, and of each control group.
+    fn in_shared_scopes<'a>(
+        &'a self,
+        read: ReadFile<'a>,
+        resident: u64,
+    ) -> impl Iterator<Item = MemoryUse> + 'a {
         let machine = read(Path::new("/proc/meminfo")).and_then(|text| in_machine(&text, resident));
         let groups = self
             .groups
             .iter()
-            .filter_map(|(limit, file)| Some(in_group(&read(file)?, *limit, resident)));
-        let own = MemoryUse::new(under_ulimit(&status, resident, usable), self.lowest);
-        groups
-            .chain(machine)
-            .chain([own])
-            .min_by_key(MemoryUse::room)
+            .filter_map(move |(limit, file)| Some(in_group(&read(file)?, *limit, resident)));
+        groups.chain(machine)
     }
 }
 
@@ -107,15 +142,24 @@ fn in_group(stat: &str, limit: u64, resident: u64) -> MemoryUse {
 fn under_ulimit(status: &str, resident: u64, usable: u64) -> u64 {
     let threads = number_after("Threads:", status).unwrap_or(u64::MAX);
     let margin = threads.min(WORKING_THREADS_MAX) * UNMAPPED_BYTES_PER_THREAD;
-    let limits = ["VmData:", "VmSize:"].into_iter().zip(of_process());
-    let rooms = limits.filter_map(|(label, limit)| {
-        Some(limit.saturating_sub(bytes_after(label, status)? + margin))
-    });
+    let room = room_below_ulimit(status).map(|room| room.saturating_sub(margin));
     // The allocator's first arena is mapped as a whole, which must not keep an empty node from
     // writing.
     usable
-        .saturating_sub(rooms.min().unwrap_or(usable))
+        .saturating_sub(room.unwrap_or(usable))
         .clamp(resident, resident + usable / 2)
+}
+
+/// Returns how much more the process may map.
+pub(super) fn room_below_ulimit(status: &str) -> Option<u64> {
+    let limits = ["VmData:", "VmSize:"].into_iter().zip(of_process());
+    limits
+        .filter_map(|(label, limit)| Some(limit.saturating_sub(bytes_after(label, status)?)))
+        .min()
+}
+
+pub(super) fn has_ulimit() -> bool {
+    of_process() != [u64::MAX; 2]
 }
 
 /// Reads a line such as `MemTotal: 2048 kB`.

@@ -18,7 +18,10 @@ use crate::{
 use alloy::primitives::B256;
 use praline_chain::block::BlockRecord;
 use praline_replica::{api::ChainEvent, branch::Watcher};
-use praline_types::Reservation;
+use praline_types::{
+    Reservation,
+    memory::{Holding, User, kept_bytes},
+};
 use std::{
     collections::{BTreeMap, HashMap, VecDeque, btree_map::Entry},
     sync::Arc,
@@ -30,6 +33,17 @@ use tokio::sync::broadcast::{Receiver, error::TryRecvError};
 const EVENT_BYTES: usize = 128;
 /// The size of a filter without its criteria, in bytes.
 const FILTER_BYTES: usize = 512;
+/// The number of removed filters whose owners can still learn the reason.
+const LOSSES_MAX: usize = 1_024;
+
+/// Why a filter was removed before its owner had read its changes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Loss {
+    /// The changes exceeded the configured limit, or the chain was replaced.
+    Behind,
+    /// The process was about to refuse writes.
+    Memory,
+}
 
 /// Identifies a chain of the node.
 pub(super) type ChainId = u64;
@@ -233,12 +247,13 @@ impl ChainFilters {
         self.stored_bytes + self.filters.len() * FILTER_BYTES + criteria.sum::<usize>()
     }
 
-    /// Removes the other filters, and returns their number.
-    pub(super) fn retain(&mut self, keep: impl Fn(&Filter) -> bool) -> usize {
+    /// Removes the other filters, and returns their ids.
+    pub(super) fn retain(&mut self, keep: impl Fn(&Filter) -> bool) -> Vec<String> {
         let removed = self.filters.extract_if(|_, filter| !keep(filter));
         removed
             .inspect(|(_, filter)| self.census.remove(filter))
-            .count()
+            .map(|(id, _)| id)
+            .collect()
     }
 
     /// Removes the events that all filters have read.
@@ -257,11 +272,20 @@ impl ChainFilters {
 }
 
 /// The events of all stores of a node.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Debug)]
 struct Total {
-    bytes: usize,
+    memory: Holding,
     /// The stores that have any.
     stores: usize,
+}
+
+impl Default for Total {
+    fn default() -> Self {
+        Self {
+            memory: Holding::new(User::Filters),
+            stores: 0,
+        }
+    }
 }
 
 /// The filters of a replicated chain and its branches.
@@ -279,6 +303,8 @@ pub(super) struct Store {
     bytes: usize,
     bytes_max: usize,
     total: Arc<parking_lot::Mutex<Total>>,
+    /// The latest filters that fell behind, the oldest first.
+    losses: VecDeque<(String, Loss)>,
 }
 
 impl Drop for Store {
@@ -303,21 +329,28 @@ impl Store {
 
     fn set_bytes(&mut self, bytes: usize) {
         let (before, mut total) = (std::mem::replace(&mut self.bytes, bytes), self.total.lock());
-        total.bytes = total.bytes - before + bytes;
+        total.memory.set(total.memory.bytes() - before + bytes);
         total.stores = total.stores - usize::from(before > 0) + usize::from(bytes > 0);
     }
 
     /// Drops the filters with the oldest events, until there is room for `added` bytes or other stores have to make it.
     pub(super) fn make_room(&mut self, added: usize) {
-        let is_due = |store: &Self| {
-            let total = *store.total.lock();
-            total.bytes + added > store.bytes_max
-                && store.bytes + added > store.bytes_max / total.stores.max(1)
+        let bytes_max = kept_bytes(self.bytes_max);
+        let loss = if bytes_max < self.bytes_max {
+            Loss::Memory
+        } else {
+            Loss::Behind
         };
+        let is_due = |store: &Self| {
+            let total = store.total.lock();
+            total.memory.bytes() + added > bytes_max
+                && store.bytes + added > bytes_max / total.stores.max(1)
+        };
+
         while is_due(self)
             && let Some((oldest, first)) = self.oldest_event()
         {
-            self.drop_filters(oldest, |filter| filter.next > first);
+            self.drop_filters(oldest, loss, |filter| filter.next > first);
         }
     }
 
@@ -356,7 +389,7 @@ impl Store {
         while let Some(channel) = &mut self.channel {
             match channel.try_recv() {
                 Ok(event) => self.push(MAIN, &event),
-                Err(TryRecvError::Lagged(_)) => self.drop_filters(MAIN, |_| false),
+                Err(TryRecvError::Lagged(_)) => self.drop_filters(MAIN, Loss::Behind, |_| false),
                 Err(TryRecvError::Empty | TryRecvError::Closed) => return,
             }
         }
@@ -382,7 +415,9 @@ impl Store {
         };
         let (event, bytes) = match (event, chain.census.wanted(event)) {
             (_, Some((event, bytes))) if bytes <= self.bytes_max => (event, bytes),
-            (ChainEvent::Replaced, _) | (_, Some(_)) => return self.drop_filters(id, |_| false),
+            (ChainEvent::Replaced, _) | (_, Some(_)) => {
+                return self.drop_filters(id, Loss::Behind, |_| false);
+            }
             (_, None) => return,
         };
         self.keep(id, position, event, bytes);
@@ -417,8 +452,19 @@ impl Store {
         fronts.min().map(|(_, id, first)| (id, first))
     }
 
-    fn drop_filters(&mut self, id: ChainId, keep: impl Fn(&Filter) -> bool) {
-        let dropped = self.change(id, |chain| chain.retain(keep));
+    fn drop_filters(&mut self, id: ChainId, loss: Loss, keep: impl Fn(&Filter) -> bool) {
+        let removed = self.change(id, |chain| chain.retain(keep));
+        let dropped = removed.len();
         tracing::warn!(dropped, "removed filters that fell behind");
+
+        self.losses.extend(removed.into_iter().map(|id| (id, loss)));
+        let forgotten = self.losses.len().saturating_sub(LOSSES_MAX);
+        self.losses.drain(..forgotten);
+    }
+
+    /// Returns why a filter was removed, if it has fallen behind recently.
+    pub(super) fn loss_of(&self, filter_id: &str) -> Option<Loss> {
+        let (_, loss) = self.losses.iter().rfind(|(id, _)| id == filter_id)?;
+        Some(*loss)
     }
 }

@@ -21,7 +21,7 @@ use praline_chain::{
     view::View,
 };
 use praline_solidity::{Cause, StackTrace, check::Origin};
-use praline_types::memory::cache_bytes;
+use praline_types::memory::{Holding, User, cache_bytes};
 use std::{
     cell::RefCell,
     collections::VecDeque,
@@ -293,33 +293,52 @@ pub(crate) struct KeptFailures(Mutex<Queue>);
 
 #[derive(Debug, Default)]
 struct Queue {
-    failures: VecDeque<(FailureId, usize, Arc<FailedCall>)>,
+    failures: VecDeque<(FailureId, Holding, Arc<FailedCall>)>,
     bytes: usize,
+}
+
+impl Queue {
+    fn drop_oldest_beyond(&mut self, limit: usize) {
+        while self.bytes > limit
+            && let Some((_, memory, _)) = self.failures.pop_front()
+        {
+            self.bytes -= memory.bytes();
+        }
+    }
+}
+
+fn present_limit() -> usize {
+    cache_bytes(BYTES_MAX).max(BYTES_MIN)
 }
 
 impl KeptFailures {
     /// Keeps a failure in place of the oldest ones. Returns `false` if it is too large.
     pub(crate) fn add(&self, id: FailureId, failure: &Arc<FailedCall>) -> bool {
-        let (bytes, limit) = (failure.bytes(), cache_bytes(BYTES_MAX).max(BYTES_MIN));
+        let bytes = failure.bytes();
+        let limit = present_limit();
         if bytes > limit / 2 {
             return false;
         }
+
+        let memory = Holding::new(User::Failures);
+        memory.set(bytes);
         let mut queue = self.0.lock();
-        queue.failures.push_back((id, bytes, Arc::clone(failure)));
+        queue.failures.push_back((id, memory, Arc::clone(failure)));
         queue.bytes += bytes;
-        while queue.bytes > limit
-            && let Some((_, bytes, _)) = queue.failures.pop_front()
-        {
-            queue.bytes -= bytes;
-        }
+        queue.drop_oldest_beyond(limit);
         true
+    }
+
+    /// Frees the failures that have to give way, also while no new ones arrive.
+    pub(crate) fn tick(&self) {
+        self.0.lock().drop_oldest_beyond(present_limit());
     }
 
     pub(crate) fn remove(&self, id: FailureId) {
         let mut queue = self.0.lock();
         let index = queue.failures.iter().rposition(|(kept, ..)| *kept == id);
-        if let Some((_, bytes, _)) = index.and_then(|index| queue.failures.remove(index)) {
-            queue.bytes -= bytes;
+        if let Some((_, memory, _)) = index.and_then(|index| queue.failures.remove(index)) {
+            queue.bytes -= memory.bytes();
         }
     }
 

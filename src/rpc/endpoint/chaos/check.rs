@@ -11,7 +11,6 @@ use crate::{
         error::RpcError,
         format::Json,
         params::{Argument, Fields, FilterCriteria, FilterRange, Input},
-        response::too_large,
     },
 };
 use alloy::{
@@ -157,8 +156,7 @@ async fn report<T: Serialize + Send + 'static>(
     let removed = judged.filter_map(|(kept, is_removed)| is_removed.then_some(kept.shown));
     report.removed = removed.collect();
     let limit = call.node.limits.response_bytes;
-    call.run(move || Json::of(&report, limit).map_err(|_| too_large(limit)))
-        .await
+    call.run(move || Json::of(&report, limit)).await
 }
 
 /// Finds the missing and the doubled logs of `truth`, and returns the kept logs that are none of its logs.

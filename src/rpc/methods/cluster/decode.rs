@@ -16,7 +16,7 @@ use crate::{
         error::RpcError,
         format::{Json, List, Object, decoded},
         params::{Argument, Fields, Input, Params},
-        response::too_large,
+        response::make_room,
     },
 };
 use alloy::{
@@ -42,6 +42,8 @@ pub(super) const METHODS: &[Method] = methods![
 
 /// The limit on the items of a call.
 const ITEMS_MAX: usize = 1_000;
+/// The room that a large response keeps for its next item.
+const ITEM_JSON_BYTES: usize = 4 << 20;
 
 /// Something to decode, with the ABI that its sender has for it.
 struct Encoded {
@@ -166,10 +168,10 @@ async fn decode(call: Call, items: Vec<Encoded>, state: NamingState) -> RpcResul
                 .block
                 .filter(|block| !block.is_latest() && !block.is_pending())
                 .and_then(|block| view.state_before(&*view.block(block).ok()??).ok()?);
-            let mut is_whole = true;
+            let mut outcome = Ok(());
             let json = Json::build(|out| {
                 List::write(out, |list| {
-                    is_whole = items.iter().all(|item| {
+                    outcome = items.iter().try_for_each(|item| {
                         decoder.supply(&item.abi);
                         let out = list.next();
                         write(
@@ -178,11 +180,11 @@ async fn decode(call: Call, items: Vec<Encoded>, state: NamingState) -> RpcResul
                             before.as_deref().map(|state| state as _),
                             &item.subject,
                         );
-                        out.len() <= bytes_max
+                        make_room(out, out.len().min(ITEM_JSON_BYTES), bytes_max)
                     });
                 });
             });
-            is_whole.then_some(json).ok_or_else(|| too_large(bytes_max))
+            outcome.map(|()| json)
         })
     })
     .await

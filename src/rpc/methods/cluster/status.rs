@@ -12,7 +12,6 @@ use crate::{
     protocol::{
         error::RpcError,
         format::{Json, List, Object, entry, write_text},
-        response::too_large,
     },
 };
 use alloy::{eips::BlockId, primitives::hex};
@@ -205,7 +204,7 @@ async fn fork_facts(call: Call) -> RpcResult {
         let record = chain.fork_record().ok_or_else(|| {
             RpcError::server("this chain forks no live network; start it with `--fork-url`")
         })?;
-        Json::of(&FactsFile::from(&record), limit).map_err(|_| too_large(limit))
+        Json::of(&FactsFile::from(&record), limit)
     })
     .await
 }

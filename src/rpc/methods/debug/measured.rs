@@ -112,8 +112,7 @@ fn not_measured<T: Measure>() -> RpcError {
 }
 
 fn json(call: &Call, value: &impl Serialize) -> RpcResult {
-    let json = Json::of(value, call.node.limits.response_bytes);
-    json.map_err(|_| RpcError::server("the report exceeds `server.response_bytes_max`"))
+    Json::of(value, call.node.limits.response_bytes)
 }
 
 /// Logs the warnings of a response that has no place for them.

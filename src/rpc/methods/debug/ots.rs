@@ -11,12 +11,12 @@ use crate::{
     },
     methods::table::{Method, methods},
     protocol::{
-        block_size::block_bytes,
+        block_size::{block_bytes, json_bytes},
         error::RpcError,
         format::{self, Json, List, Object, TransactionPage, TransactionPosition},
         limits::Limits,
         params::{Argument, Number},
-        response::too_large,
+        response::{promise_response, too_large},
     },
 };
 use alloy::{
@@ -32,6 +32,7 @@ use praline_chain::{
     state::StateRead,
     view::View,
 };
+use praline_types::memory::check_held;
 use std::{ops::RangeInclusive, sync::Arc};
 
 pub(super) const METHODS: &[Method] = methods![
@@ -252,6 +253,7 @@ impl Search {
             if bytes > server.response_bytes {
                 return Err(too_large(server.response_bytes));
             }
+            check_held(bytes)?;
             found.push((block, indexes));
         }
         Ok((found, false))
@@ -262,13 +264,16 @@ impl Search {
 type BlockMatches = (Arc<BlockRecord>, Vec<usize>);
 
 /// Writes a page for Otterscan: the newest transaction first.
-fn page(view: &View, mut found: Vec<BlockMatches>, is_first: bool, is_last: bool) -> Json {
+fn page(view: &View, mut found: Vec<BlockMatches>, is_first: bool, is_last: bool) -> RpcResult {
+    let bytes = found.iter().map(|(block, _)| json_bytes(block)).sum();
+    let _memory = promise_response(bytes, usize::MAX)?;
+
     found.sort_by_key(|(block, _)| std::cmp::Reverse(block.header.number));
     let all = || {
         let blocks = found.iter();
         blocks.flat_map(|(block, indexes)| indexes.iter().rev().map(move |index| (block, *index)))
     };
-    Json::object(|o| {
+    Ok(Json::object(|o| {
         o.list("txs", |list| {
             for (block, index) in all() {
                 let place = TransactionPosition::of(block, index);
@@ -285,7 +290,7 @@ fn page(view: &View, mut found: Vec<BlockMatches>, is_first: bool, is_last: bool
         });
         o.bool("firstPage", is_first);
         o.bool("lastPage", is_last);
-    })
+    }))
 }
 
 /// Returns transactions before a block; with 0, the newest ones.
@@ -302,7 +307,7 @@ async fn search_before(
         let last = from.checked_sub(1).map_or(head, |last| last.min(head));
         let numbers = (first..=last, Order::Descending);
         let (found, has_more) = search.run(view, numbers, limits, server)?;
-        Ok(page(view, found, from == 0, !has_more))
+        page(view, found, from == 0, !has_more)
     })
     .await
 }
@@ -321,7 +326,7 @@ async fn search_after(
         let start = first.max(from.saturating_add(1));
         let numbers = (start..=head, Order::Ascending);
         let (found, has_more) = search.run(view, numbers, limits, server)?;
-        Ok(page(view, found, !has_more, from == 0))
+        page(view, found, !has_more, from == 0)
     })
     .await
 }

@@ -45,7 +45,6 @@ use praline_chain::{
     transaction::SignedTransaction,
     view::{View, ViewError},
 };
-use serde::Serialize;
 
 pub(super) const METHODS: &[Method] = methods![
     read body "trace_block" => block;
@@ -60,17 +59,6 @@ pub(super) const METHODS: &[Method] = methods![
     read mined "trace_transactionOpcodeGas" => transaction_opcode_gas;
     read body "trace_blockOpcodeGas" => block_opcode_gas;
 ];
-
-/// Serializes a result to at most `limit` bytes.
-fn serialize(result: &impl Serialize, limit: usize) -> RpcResult {
-    Json::of(result, limit).map_err(|problem| {
-        if problem.is_io() {
-            too_large(limit)
-        } else {
-            RpcError::internal(format!("cannot serialize a trace: {problem}"))
-        }
-    })
-}
 
 fn frames_of_block(
     view: &View,
@@ -91,7 +79,7 @@ async fn block(call: Call, block: BlockId) -> RpcResult {
     run_traced(&call, None, move |view, limits, _| {
         let block = find_block(view, block)?;
         let frames = frames_of_block(view, &block, Tolerance::None, limits)?;
-        serialize(&frames, limits.bytes)
+        Json::of(&frames, limits.bytes)
     })
     .await
 }
@@ -113,7 +101,7 @@ fn frames_of_transaction(
 
 async fn transaction(call: Call, hash: B256) -> RpcResult {
     run_traced(&call, None, move |view, limits, _| {
-        serialize(&frames_of_transaction(view, hash, limits)?, limits.bytes)
+        Json::of(&frames_of_transaction(view, hash, limits)?, limits.bytes)
     })
     .await
 }
@@ -126,7 +114,7 @@ async fn get(call: Call, hash: B256, indexes: Vec<u64>) -> RpcResult {
             [index] => usize::try_from(*index).ok().and_then(|i| frames.get(i)),
             _ => None,
         };
-        serialize(&frame, limits.bytes)
+        Json::of(&frame, limits.bytes)
     })
     .await
 }
@@ -181,7 +169,7 @@ async fn filter(call: Call, criteria: TraceCriteria) -> RpcResult {
                     found.push(b',');
                 }
                 matches += 1;
-                found.extend_from_slice(serialize(&frame, limits.bytes)?.as_bytes());
+                found.extend_from_slice(Json::of(&frame, limits.bytes)?.as_bytes());
                 if found.len() > limits.bytes {
                     return Err(too_large(limits.bytes));
                 }
@@ -214,8 +202,8 @@ async fn traced_calls(
                 console,
             } = parity::calls(context, &calls, limits)?;
             let traced = match results.first() {
-                Some(result) if single => serialize(result, limits.bytes),
-                _ => serialize(&results, limits.bytes),
+                Some(result) if single => Json::of(result, limits.bytes),
+                _ => Json::of(&results, limits.bytes),
             };
             Ok((traced?, console))
         })
@@ -295,7 +283,7 @@ async fn replay_transaction(call: Call, hash: B256, TraceKinds(kinds): TraceKind
         } else {
             with_block(view, &block, |traced| Ok(executed(traced)?))?
         };
-        serialize(&results, limits.bytes)
+        Json::of(&results, limits.bytes)
     })
     .await
 }
@@ -311,7 +299,7 @@ async fn replay_block(call: Call, block: BlockId, TraceKinds(kinds): TraceKinds)
         } else {
             with_block(view, &block, |traced| Ok(executed(traced)?))?
         };
-        serialize(&results, limits.bytes)
+        Json::of(&results, limits.bytes)
     })
     .await
 }
@@ -319,7 +307,7 @@ async fn replay_block(call: Call, block: BlockId, TraceKinds(kinds): TraceKinds)
 /// Returns the gas by instruction (reth).
 async fn transaction_opcode_gas(call: Call, hash: B256) -> RpcResult {
     trace_mined(&call, None, hash, |block, index, limits| {
-        serialize(
+        Json::of(
             &opcode_gas::transaction(block, index, limits)?,
             limits.bytes,
         )
@@ -343,7 +331,7 @@ async fn block_opcode_gas(call: Call, block: BlockId) -> RpcResult {
             block_number: block.header.number,
             transactions,
         };
-        serialize(&gas, limits.bytes)
+        Json::of(&gas, limits.bytes)
     })
     .await
 }

@@ -1,5 +1,7 @@
 //! `anvil_dumpState` and `anvil_loadState`: the chain in anvil's JSON format, compressed (RFC 1952) and in hex.
 
+mod read;
+
 use crate::{
     context::{
         call::{Call, RpcResult},
@@ -8,39 +10,33 @@ use crate::{
     methods::table::{Method, methods},
     protocol::{
         error::RpcError,
-        format::{Json, Limited},
+        format::{Json, Limited, shortage_in},
         limits::Limit,
         response::too_large,
     },
 };
 use alloy::primitives::Bytes;
-use flate2::{Compression, read::GzDecoder, write::GzEncoder};
+use flate2::{Compression, write::GzEncoder};
 use praline_chain::{
     Chain,
     archive::{Order, StoreError},
     cancel::CancelFlag,
-    dump::{self, Dump, DumpError},
+    dump::{self, DumpError},
     history::blocks,
 };
-use praline_replica::load::{LoadError, load_dump, merge_dump};
-use std::{
-    io::{self, Read as _},
-    sync::Arc,
+use praline_replica::{
+    api::WriteError,
+    load::{LoadError, load_dump, merge_dump},
 };
+use praline_types::memory::{Promise, User};
+pub(crate) use read::parse as parse_dump;
+use std::{io, sync::Arc};
 
 pub(super) const METHODS: &[Method] = methods![
     read "anvil_dumpState" | "hardhat_dumpState" => dump_state;
     cheat "anvil_loadState" | "hardhat_loadState" => load_state;
 ];
 
-/// The minimum average length of a value in a dump. The shortest real values are slots such as `"0x0":"0x1",`.
-const VALUE_BYTES_MIN: usize = 8;
-/// The number of values that are exempt from that minimum.
-const FREE_VALUES: usize = 65_536;
-/// The memory of a map with one entry, in bytes.
-const OBJECT_BYTES: usize = 800;
-/// The memory per value in the parsed dump and in the steps that load it, in bytes.
-const VALUE_BYTES: usize = 200;
 /// The default level takes up to four times as long, and saves a twentieth of the size.
 const COMPRESSION: Compression = Compression::new(2);
 
@@ -65,7 +61,7 @@ async fn dump_state(call: Call, historical: Option<bool>) -> RpcResult {
             )?;
         }
         // The response has two digits for each byte, in quotation marks.
-        let out = Limited::new(limit / 2 - 4);
+        let out = Limited::new(User::Responses, limit / 2 - 4);
         let encoder = GzEncoder::new(out, COMPRESSION);
         let mut out = Cancellable {
             out: encoder,
@@ -79,9 +75,12 @@ async fn dump_state(call: Call, historical: Option<bool>) -> RpcResult {
         let written = dump::write_traced(&view, options, &stopwatch, &mut out)
             .and_then(|()| Ok(out.out.finish()?.bytes));
         match written {
-            Ok(bytes) => Ok(Json::data(bytes)),
+            Ok(bytes) => {
+                let _memory = Promise::of(User::Responses, 2 * bytes.len())?;
+                Ok(Json::data(bytes))
+            }
             Err(DumpError::Write(error)) if error.kind() == io::ErrorKind::OutOfMemory => {
-                Err(too_large(limit))
+                Err(shortage_in(&error).map_or_else(|| too_large(limit), RpcError::from))
             }
             Err(DumpError::Changed) => Err(StoreError::Stale.into()),
             Err(DumpError::Store(error)) => Err(error.into()),
@@ -124,16 +123,12 @@ impl<W: io::Write> io::Write for Cancellable<W> {
 
 /// Loads compressed or plain JSON in hex.
 async fn load_state(call: Call, bytes: Bytes) -> RpcResult {
-    let (text, memory) = (
-        call.node.limits.dump_bytes(call.group()),
-        call.node.limits.dump_memory_bytes(call.group()),
-    );
-    let work = move || {
-        let json = decompressed(&bytes, text)?;
-        refuse_dense(&json, memory)?;
-        Ok(Dump::parse(&json).map_err(LoadError::from)?)
-    };
-    let dump = call.run(work).await?;
+    let text_limit = call.node.limits.dump_bytes(call.group());
+    let memory_limit = call.node.limits.dump_memory_bytes(call.group());
+    let chain = call.backend.local();
+    let work = move || read::read(&bytes, &chain, text_limit, memory_limit);
+    let (dump, _memory) = call.run(work).await?;
+
     let had_snapshots = has_snapshots(&call.backend.local());
     if call.node.conventions.merges_dumps {
         merge_dump(&call.writer()?, &dump).await?;
@@ -159,76 +154,20 @@ fn has_snapshots(chain: &Chain) -> bool {
     chain.live_snapshots().next().is_some()
 }
 
-/// Rejects JSON with very short values, which need many times their length in memory, or with too many values in total.
-fn refuse_dense(json: &[u8], most: Limit) -> Result<(), RpcError> {
-    let count = |mark: u8| {
-        // Summing in a `u8` lets the compiler vectorize the loop.
-        let in_chunk = |chunk: &[u8]| {
-            chunk
-                .iter()
-                .fold(0_u8, |sum, byte| sum.wrapping_add(u8::from(*byte == mark)))
-        };
-        json.chunks(224)
-            .map(in_chunk)
-            .map(usize::from)
-            .sum::<usize>()
-    };
-    let (values, objects) = (count(b','), count(b'{'));
-    if values > json.len() / VALUE_BYTES_MIN + FREE_VALUES {
-        return Err(RpcError::invalid_params(format!(
-            "this is no dump of a chain: it has {values} values in {} bytes",
-            json.len()
-        )));
-    }
-    let bytes = objects.saturating_mul(OBJECT_BYTES);
-    if bytes.saturating_add(values.saturating_mul(VALUE_BYTES)) > most.value {
-        return Err(RpcError::invalid_params(format!(
-            "the dump has {values} values in {objects} objects, which take more bytes of memory than {most}; \
-             start the node with `--load-state FILE`"
-        )));
-    }
-    Ok(())
-}
-
-fn decompressed(bytes: &[u8], limit: Limit) -> Result<Vec<u8>, RpcError> {
-    let most = limit.value as u64;
-    let mut decoder = GzDecoder::new(bytes);
-    if decoder.header().is_none() {
-        return Ok(bytes.to_vec());
-    }
-    let too_large = || {
-        RpcError::invalid_argument(
-            0,
-            format!(
-                "the decompressed dump has more bytes than {limit}; start the node with `--load-state FILE`"
-            ),
-        )
-    };
-    let damaged = |error: io::Error| {
-        RpcError::invalid_argument(0, format!("the dump cannot be decompressed: {error}"))
-    };
-    let mut limited = decoder.by_ref().take(most + 1);
-    // RFC 1952 stores the uncompressed size in the last four bytes. The limit is enforced even if they are wrong.
-    let length = bytes.last_chunk::<4>().copied().unwrap_or_default();
-    let length = u64::from(u32::from_le_bytes(length));
-    if length > most {
-        // A truncated dump ends with arbitrary bytes.
-        io::copy(&mut limited, &mut io::sink()).map_err(damaged)?;
-        return Err(too_large());
-    }
-    let mut json = Vec::with_capacity(usize::try_from(length).unwrap_or_default());
-    limited.read_to_end(&mut json).map_err(damaged)?;
-    if json.len() as u64 > most {
-        return Err(too_large());
-    }
-    Ok(json)
-}
-
 impl From<LoadError> for RpcError {
     fn from(error: LoadError) -> Self {
         match error {
             LoadError::Dump(error) => Self::invalid_params(error.to_string()),
             LoadError::Rejected(rejection) => rejection.into(),
+            LoadError::Write(WriteError::Unavailable(fault))
+                if fault.may_happen && fault.outage.is_none() =>
+            {
+                let message =
+                    format!("{fault}. The chain may have a part of the dump, so load it again");
+                let error = Self::from(WriteError::Unavailable(fault));
+                let code = error.code();
+                error.reworded(code, message)
+            }
             LoadError::Write(error) => error.into(),
         }
     }
@@ -237,45 +176,6 @@ impl From<LoadError> for RpcError {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_dump_of_too_many_small_maps_is_refused() {
-        let dump = |maps| {
-            refuse_dense(
-                &br#""0x1":{"0":0},"#.repeat(maps),
-                crate::protocol::limits::Limits::default()
-                    .dump_memory_bytes(crate::protocol::limits::Group::Remote),
-            )
-        };
-        assert!(dump(500_000).is_ok());
-        assert!(dump(900_000).is_err_and(|error| error.message().contains("--load-state")));
-    }
-
-    #[test]
-    fn a_truncated_dump_is_not_called_too_large() -> io::Result<()> {
-        let json = format!("{:?}", (0..500).collect::<Vec<_>>());
-        let mut encoder = GzEncoder::new(Vec::new(), COMPRESSION);
-        io::copy(&mut json.as_bytes(), &mut encoder)?;
-        let whole = encoder.finish()?;
-        let refusal = |bytes: &[u8], dump_bytes| {
-            let limits = crate::protocol::limits::Limits {
-                dump_bytes,
-                ..crate::protocol::limits::Limits::default()
-            };
-            let most = limits.dump_bytes(crate::protocol::limits::Group::Local);
-            let error = decompressed(bytes, most).err();
-            error.map(|error| error.message().to_owned())
-        };
-        assert_eq!(refusal(&whole, json.len()), None);
-        let too_large = refusal(&whole, json.len() - 1).unwrap_or_default();
-        assert!(too_large.contains("dump_bytes_max"), "{too_large}");
-        // The header has ten bytes.
-        for end in 10..whole.len() {
-            let cut = refusal(&whole[..end], json.len()).unwrap_or_default();
-            assert!(cut.contains("cannot be decompressed"), "{end}: {cut}");
-        }
-        Ok(())
-    }
 
     #[test]
     fn historical_states_of_a_long_chain_are_refused() {

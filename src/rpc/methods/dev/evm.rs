@@ -8,10 +8,11 @@ use crate::{
         table::{Method, methods},
     },
     protocol::{
+        block_size::json_bytes,
         error::RpcError,
         format::{self, BlockBody, Json, Object},
         params::{Anything, Argument, Fields, Input, Number, Seconds},
-        response::too_large,
+        response::make_room,
     },
 };
 use alloy::{
@@ -109,6 +110,9 @@ async fn mine(call: Call, options: Option<MineOptions>) -> RpcResult {
     Ok(Json::text("0x0"))
 }
 
+/// An upper bound on the JSON of a block without its transactions.
+const HEADER_BYTES: usize = 4 << 10;
+
 /// Mines, and returns the complete blocks.
 async fn mine_detailed(call: Call, options: Option<MineOptions>) -> RpcResult {
     let (first, last) = match mine_blocks(&call, options).await? {
@@ -123,14 +127,12 @@ async fn mine_detailed(call: Call, options: Option<MineOptions>) -> RpcResult {
             let Some(block) = view.block(BlockId::from(number))? else {
                 continue;
             };
+            make_room(&mut out, HEADER_BYTES + json_bytes(&block), limit)?;
             if out.len() > 1 {
                 out.push(b',');
             }
             let body = BlockBody::Transactions;
             Object::write(&mut out, |o| format::block_fields(o, &block, body, false));
-            if out.len() > limit {
-                return Err(too_large(limit));
-            }
         }
         out.push(b']');
         Ok(Json::raw(out))

@@ -5,7 +5,7 @@ use crate::{
     methods::table::{Method, methods},
     protocol::{
         format::{Json, List, Object},
-        response::too_large,
+        response::{promise_response, too_large},
     },
 };
 use alloy::primitives::{Address, Bytes};
@@ -13,6 +13,7 @@ use praline_chain::{
     command::{Extension, Intent},
     mocks::{Mock, MockChange, mocks_at},
 };
+use praline_types::memory::check_held;
 
 pub(super) const METHODS: &[Method] = methods![
     cheat "anvil_mockCall" | "hardhat_mockCall" => mock_call;
@@ -63,7 +64,10 @@ async fn list(call: Call, address: Option<Address>) -> RpcResult {
             if bytes > limit {
                 return Err(too_large(limit));
             }
+            check_held(bytes)?;
         }
+
+        let _memory = promise_response(bytes, limit)?;
         let write = |list: &mut List<'_>| {
             for (address, mock) in &all {
                 Object::write(list.next(), |o| {

@@ -193,6 +193,12 @@ async fn filter_changes(call: Call, id: String) -> RpcResult {
 }
 
 async fn stored_changes(call: Call, id: String) -> RpcResult {
+    let context = Arc::clone(&call.context);
+    let changes = poll(call, id.clone()).await;
+    changes.map_err(|error| context.filters.explain_loss(&id, error))
+}
+
+async fn poll(call: Call, id: String) -> RpcResult {
     let chain = call.chain().await?;
     if let Some(memory) = call.client_memory() {
         memory.note_poll(&id);

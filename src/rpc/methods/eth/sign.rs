@@ -13,7 +13,7 @@ use crate::{
         format::{self, Json},
         jsonrpc,
         params::{Anything, Argument, Input, Message, TypedDataHash},
-        response::too_large,
+        response::promise_response,
     },
 };
 use alloy::{
@@ -30,6 +30,7 @@ use praline_chain::{
     keyring::passphrase_hash,
     view::View,
 };
+use praline_types::memory::Promise;
 use std::{borrow::Cow, sync::Arc};
 
 pub(super) const METHODS: &[Method] = methods![
@@ -110,17 +111,18 @@ async fn sign_typed_data(call: Call, address: Address, TypedText(text): TypedTex
     .await
 }
 
+/// Asks for the memory of a response that has the transaction twice, in hex.
+fn promise_for(call: &Call, request: &TransactionRequest) -> Result<Promise, RpcError> {
+    let listed = request.access_list.as_ref().map_or(0, AccessList::size);
+    let input = request.input.input().map_or(0, |input| input.len());
+    promise_response(4 * (listed + input), call.node.limits.response_bytes)
+}
+
 /// Completes a request as `eth_sendTransaction` would: nonce, gas and fees.
 async fn complete(
     call: &Call,
     request: TransactionRequest,
 ) -> Result<(Arc<Chain>, Address, TypedTransaction), RpcError> {
-    // The response contains the transaction twice, hex-encoded.
-    let listed = request.access_list.as_ref().map_or(0, AccessList::size);
-    let limit = call.node.limits.response_bytes;
-    if listed > limit / 4 {
-        return Err(too_large(limit));
-    }
     let mut request = with_blob_proofs(call, request).await?;
     let call_gas = call.node.limits.call_gas.of(call.group());
     let (rules, now_ms) = (call.rules.clone(), call.now_ms());
@@ -174,6 +176,7 @@ async fn sign_transaction(
     request: TransactionRequest,
     passphrase: Option<Passphrase>,
 ) -> RpcResult {
+    let _memory = promise_for(&call, &request)?;
     let (chain, sender, transaction) = complete(&call, request).await?;
     let now_ms = call.backend.now_ms();
     let account = match (chain.open_key(sender, now_ms), passphrase) {
@@ -205,6 +208,7 @@ fn signing_payload(transaction: &TypedTransaction) -> Vec<u8> {
 async fn fill_transaction(call: Call, request: TransactionRequest) -> RpcResult {
     // viem calls this method in place of `eth_estimateGas`.
     let call = call.with_rule(Rule::Send(SendRule::ServesAsEstimate));
+    let _memory = promise_for(&call, &request)?;
     let (_, sender, transaction) = complete(&call, request).await?;
     Ok(Json::object(|o| {
         o.data("raw", signing_payload(&transaction));

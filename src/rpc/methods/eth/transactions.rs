@@ -18,7 +18,7 @@ use crate::{
         error::RpcError,
         format::{self, Json, List, TransactionPosition},
         params::{Argument, Params},
-        response::too_large,
+        response::promise_response,
     },
 };
 use alloy::{
@@ -421,9 +421,10 @@ async fn find_receipt(call: &Call, hash: B256) -> Result<Option<Json>, RpcError>
         .extended(call.node.conventions.extends_receipts);
     let record = block.receipts.get(index);
     let limit = call.node.limits.response_bytes;
-    if record.is_some_and(|record| format::receipts_bytes(std::slice::from_ref(record)) > limit) {
-        return Err(too_large(limit));
-    }
+    let bytes = record.map_or(0, |record| {
+        format::receipts_bytes(std::slice::from_ref(record))
+    });
+    let _memory = promise_response(bytes, limit)?;
     let is_long = record.is_some_and(|record| record.receipt.logs().len() > SHORT_LOGS);
     let write = move || Ok(Some(format::receipt(&block, index, pricing)));
     call.run_if(is_long, write).await

@@ -6,7 +6,7 @@ use crate::{
     protocol::{
         error::RpcError,
         format::{self, Json, Object},
-        response::too_large,
+        response::promise_response,
     },
 };
 use alloy::{
@@ -15,6 +15,7 @@ use alloy::{
     primitives::{Address, hex},
 };
 use praline_chain::{Chain, transaction::SignedTransaction};
+use praline_types::memory::Promise;
 use std::sync::Arc;
 
 pub(super) const METHODS: &[Method] = methods![
@@ -76,29 +77,26 @@ pub(super) async fn show(
     write: impl FnOnce(&Chain) -> RpcResult + Send + 'static,
 ) -> RpcResult {
     let (chain, limit) = (call.chain().await?, call.node.limits.response_bytes);
-    check_size(chain.pool().iter(), limit)?;
+    let _memory = promise_for(chain.pool().iter(), limit)?;
     call.run(move || write(&chain)).await
 }
 
-/// Refuses transactions whose response would have more than `limit` bytes.
-fn check_size<'t>(
+/// Asks for the memory of a response with these transactions, which may have `limit` bytes.
+fn promise_for<'t>(
     transactions: impl Iterator<Item = &'t Arc<SignedTransaction>>,
     limit: usize,
-) -> Result<(), RpcError> {
+) -> Result<Promise, RpcError> {
     let bytes = transactions.map(|tx| {
         let input = tx.envelope.input().len();
         let lists = tx.envelope.encode_2718_len().saturating_sub(input);
         TRANSACTION_BYTES + 2 * input + LIST_GROWTH * lists
     });
-    if bytes.sum::<usize>() > limit {
-        return Err(too_large(limit));
-    }
-    Ok(())
+    promise_response(bytes.sum(), limit)
 }
 
 async fn content_from(call: Call, sender: Address) -> RpcResult {
     let chain = call.chain().await?;
-    check_size(
+    let _memory = promise_for(
         chain.pool().of_sender(sender),
         call.node.limits.response_bytes,
     )?;

@@ -6,7 +6,7 @@
 use super::transactions::by_hash;
 use crate::{
     context::call::{Call, RpcResult},
-    protocol::{error::RpcError, format::Json, response::too_large},
+    protocol::{error::RpcError, format::Json, response::make_room},
 };
 use alloy::primitives::B256;
 
@@ -27,19 +27,20 @@ pub(super) fn unmarked(id: &str) -> Option<String> {
 pub(super) async fn of_hashes(call: &Call, hashes: &Json) -> RpcResult {
     let hashes: Vec<B256> = serde_json::from_slice(hashes.as_bytes())
         .map_err(|_| RpcError::invalid_argument(0, "this is no filter of pending transactions"))?;
-    let (mut found, mut bytes) = (Vec::new(), 0);
     let (view, limit) = (call.view().await?, call.node.limits.response_bytes);
+
+    let mut found = vec![b'['];
     for hash in hashes {
         let transaction = by_hash(view.clone(), hash).await?.into_bytes();
-        bytes += transaction.len();
-        if bytes > limit {
-            return Err(too_large(limit));
+        if transaction == b"null" {
+            continue;
         }
-        if transaction != b"null" {
-            found.push(transaction);
+        make_room(&mut found, transaction.len() + b",]".len(), limit)?;
+        if found.len() > 1 {
+            found.push(b',');
         }
+        found.extend_from_slice(&transaction);
     }
-    Ok(Json::raw(
-        [b"[".as_slice(), &found.join(&b','), b"]"].concat(),
-    ))
+    found.push(b']');
+    Ok(Json::raw(found))
 }

@@ -11,7 +11,7 @@ use crate::{
         error::RpcError,
         format::{Json, joined},
         params::{FilterCriteria, FilterRange, LogFilter},
-        response::{count_unfinished, too_large},
+        response::{count_unfinished, make_room},
     },
 };
 use alloy::eips::{BlockId, BlockNumberOrTag};
@@ -139,10 +139,13 @@ async fn within(
                 size.note_refusal(end - start + 1);
                 break;
             };
-            found = joined(found, logs);
-            if found.as_bytes().len() > call.node.limits.response_bytes {
-                return Err(too_large(call.node.limits.response_bytes));
-            }
+            let mut text = found.into_bytes();
+            make_room(
+                &mut text,
+                logs.as_bytes().len(),
+                call.node.limits.response_bytes,
+            )?;
+            found = joined(Json::raw(text), logs);
             drop(counted.take());
             counted = Some(count_unfinished(
                 &call.memory().responses,

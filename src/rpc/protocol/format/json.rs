@@ -1,6 +1,8 @@
 //! Writes JSON with Ethereum's two encodings of values (EIP-1474: quantity and data).
 
+use crate::protocol::{error::RpcError, response::too_large};
 use alloy::primitives::{U256, hex};
+use praline_types::memory::{Shortage, User, grow_buffer};
 use serde::Serialize;
 use std::io::{self, Write as _};
 
@@ -30,7 +32,10 @@ impl Json {
 
     /// Returns data.
     pub(crate) fn data(bytes: impl AsRef<[u8]>) -> Self {
-        Self::build(|out| write_data(out, bytes.as_ref()))
+        let bytes = bytes.as_ref();
+        let mut out = Vec::with_capacity(2 * bytes.len() + r#""0x""#.len());
+        write_data(&mut out, bytes);
+        Self(out)
     }
 
     /// Returns a JSON number.
@@ -55,11 +60,18 @@ impl Json {
         Self(text.into())
     }
 
-    /// Serializes a value. More than `limit` bytes are an error of the kind `OutOfMemory`.
-    pub(crate) fn of(value: &impl Serialize, limit: usize) -> serde_json::Result<Self> {
-        let mut out = Limited::new(limit);
-        serde_json::to_writer(&mut out, value)?;
-        Ok(Self(out.bytes))
+    /// Serializes a value to at most `limit` bytes.
+    pub(crate) fn of(value: &impl Serialize, limit: usize) -> Result<Self, RpcError> {
+        let mut out = Limited::new(User::Responses, limit);
+        match serde_json::to_writer(&mut out, value) {
+            Ok(()) => Ok(Self(out.bytes)),
+            Err(error) if error.is_io() => {
+                Err(shortage_in(&error.into()).map_or_else(|| too_large(limit), RpcError::from))
+            }
+            Err(error) => Err(RpcError::internal(format!(
+                "cannot serialize the result: {error}"
+            ))),
+        }
     }
 
     /// Returns an object.
@@ -89,19 +101,27 @@ impl Json {
     }
 }
 
-/// A buffer with a size limit. A larger text is an error of the kind `OutOfMemory`.
+/// A buffer with a size limit. A larger text is an error of the kind `OutOfMemory`, and so is one
+/// for which the process lacks the memory.
 #[derive(Debug)]
 pub(crate) struct Limited {
     /// The text so far.
     pub(crate) bytes: Vec<u8>,
+    user: User,
     limit: usize,
+}
+
+/// Returns the shortage of memory for which a [`Limited`] has failed, if that is the reason.
+pub(crate) fn shortage_in(error: &io::Error) -> Option<Shortage> {
+    error.get_ref()?.downcast_ref().copied()
 }
 
 impl Limited {
     /// Creates a buffer for up to `limit` bytes.
-    pub(crate) fn new(limit: usize) -> Self {
+    pub(crate) fn new(user: User, limit: usize) -> Self {
         Self {
             bytes: Vec::new(),
+            user,
             limit,
         }
     }
@@ -112,6 +132,8 @@ impl io::Write for Limited {
         if self.bytes.len() + part.len() > self.limit {
             return Err(io::ErrorKind::OutOfMemory.into());
         }
+        grow_buffer(&mut self.bytes, part.len(), self.limit, self.user)
+            .map_err(|shortage| io::Error::new(io::ErrorKind::OutOfMemory, shortage))?;
         self.bytes.extend_from_slice(part);
         Ok(part.len())
     }

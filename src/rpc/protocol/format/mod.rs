@@ -20,7 +20,8 @@ pub(crate) use block::{
 };
 pub(crate) use entry::{entry, entry_fields};
 pub(crate) use json::{
-    Json, Limited, List, Object, Quantity, joined, write_data, write_quantity, write_text,
+    Json, Limited, List, Object, Quantity, joined, shortage_in, write_data, write_quantity,
+    write_text,
 };
 pub(crate) use l2::with_l1_block;
 pub(crate) use log::{LogPlace, log};

@@ -5,7 +5,10 @@ use crate::protocol::{
     error::RpcError,
     limits::{Group, Limit, Limits},
 };
-use praline_types::parsed_json_bytes;
+use praline_types::{
+    memory::{Promise, User, write_bytes},
+    parsed_json_bytes,
+};
 use std::{
     fmt,
     ops::Deref,
@@ -14,6 +17,10 @@ use std::{
 
 /// An upper bound on the memory needed per byte of JSON.
 const BYTES_PER_BYTE: usize = 512;
+/// Parameters up to this length do not ask for their memory.
+const UNCOUNTED_BYTES: usize = 64 << 10;
+/// The number of further copies that a read makes of the data in its parameters.
+const DATA_COPIES: usize = 2;
 
 /// The limits for one call's parameters, and the memory used by their lists so far.
 #[derive(Debug)]
@@ -93,10 +100,24 @@ pub(crate) fn check_values(json: &str, limit: Limit, what: &str) -> Result<(), S
     ))
 }
 
-/// Refuses parameters that would take too much memory.
-pub(crate) fn check_parameters(json: &str, limit: Limit) -> Result<(), RpcError> {
-    if json.len() <= limit.value / BYTES_PER_BYTE {
-        return Ok(());
+/// Refuses parameters that would take too much memory, and holds the memory of large ones. The call
+/// may put up to `entry_bytes_max` of them into one entry of the log.
+pub(crate) fn admit_parameters(
+    json: &str,
+    limit: Limit,
+    entry_bytes_max: impl FnOnce() -> usize,
+) -> Result<Option<Promise>, RpcError> {
+    if json.len() > limit.value / BYTES_PER_BYTE {
+        check_values(json, limit, "the parameters").map_err(RpcError::invalid_params)?;
     }
-    check_values(json, limit, "the parameters").map_err(RpcError::invalid_params)
+    if json.len() <= UNCOUNTED_BYTES {
+        return Ok(None);
+    }
+
+    // Two hex digits make a byte of data. The size of the parsed JSON includes two copies of it.
+    let data_bytes = json.len() / 2;
+    let parsed_bytes = parsed_json_bytes(json.as_bytes()).min(limit.value);
+    let written_bytes = write_bytes(data_bytes.min(entry_bytes_max()));
+    let bytes = parsed_bytes + written_bytes.max(DATA_COPIES * data_bytes);
+    Ok(Some(Promise::of(User::Requests, bytes)?))
 }

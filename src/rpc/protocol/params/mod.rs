@@ -16,7 +16,7 @@ mod trace;
 mod transaction;
 mod typed_data;
 
-pub(crate) use budget::{Budget, Input, check_parameters, check_values};
+pub(crate) use budget::{Budget, Input, admit_parameters, check_values};
 pub(crate) use bundle::{BundleCall, Bundles, StateContext};
 pub(crate) use filter::{FilterCriteria, FilterRange, LogFilter};
 pub(crate) use object::Fields;

@@ -363,9 +363,9 @@ fn parameters_with_millions_of_short_values_are_refused_before_they_take_memory(
     let keys = "\"0x\",".repeat(4 << 20);
     let list = format!("[[{keys}\"0x\"]]");
     let limit = input("").budget.limit(crate::Limits::parameter_bytes);
-    let error = check_parameters(&list, limit).unwrap_err();
+    let error = admit_parameters(&list, limit, || 0).unwrap_err();
     assert!(error.message().contains("too many values"), "{error:?}");
     // One long value takes no more than its text.
     let data = format!("[\"0x{}\"]", "0".repeat(40 << 20));
-    check_parameters(&data, limit).unwrap();
+    admit_parameters(&data, limit, || 0).unwrap();
 }

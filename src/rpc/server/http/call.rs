@@ -21,6 +21,7 @@ use hyper::{
     body::{Body as _, Bytes, Incoming},
     header::{CONNECTION, HeaderValue},
 };
+use praline_types::memory::Shortage;
 use std::{sync::Arc, time::Duration};
 use tokio::time::timeout;
 
@@ -119,6 +120,8 @@ enum Unread {
     Broken,
     /// The body arrived slowly, and other requests needed its memory.
     Evicted,
+    /// The process lacks the memory for it.
+    Short(Shortage),
 }
 
 /// A complete body with its memory.
@@ -134,7 +137,15 @@ pub(in crate::server) async fn read_body(
     let received = timeout(limits.idle, receive(&mut body, limit, memory)).await;
     match received {
         Ok(Ok(whole)) => Ok(whole),
-        Ok(Err(Unread::TooLarge)) => Err(too_large(body, limit)),
+        Ok(Err(Unread::TooLarge)) => {
+            let message =
+                format!("The request is larger than {limit} bytes (`server.request_bytes_max`).\n");
+            Err(refuse_body(body, StatusCode::PAYLOAD_TOO_LARGE, message))
+        }
+        Ok(Err(Unread::Short(shortage))) => {
+            let message = format!("The request was not read, because {shortage}.\n");
+            Err(refuse_body(body, StatusCode::SERVICE_UNAVAILABLE, message))
+        }
         Ok(Err(Unread::Broken)) => Err(text(
             StatusCode::BAD_REQUEST,
             "The body could not be read.\n",
@@ -152,13 +163,11 @@ pub(in crate::server) async fn read_body(
 
 /// Refuses a body, and discards its rest for a while. Many clients read only after they have sent everything, and would
 /// see a broken pipe instead of the response.
-fn too_large(mut body: Incoming, limit: usize) -> Response<Parts> {
+fn refuse_body(mut body: Incoming, status: StatusCode, message: String) -> Response<Parts> {
     tokio::spawn(timeout(DISCARD_LIMIT, async move {
         while let Ok(Some(Ok(_))) = timeout(DISCARD_PAUSE_MAX, body.frame()).await {}
     }));
-    let message =
-        format!("The request is larger than {limit} bytes (`server.request_bytes_max`).\n");
-    let mut response = plain(StatusCode::PAYLOAD_TOO_LARGE, message.into(), Some(TEXT));
+    let mut response = plain(status, message.into(), Some(TEXT));
     let close = HeaderValue::from_static("close");
     response.headers_mut().insert(CONNECTION, close);
     response
@@ -193,7 +202,7 @@ async fn receive(
             Err(_) => None,
         };
         if let Some(data) = frame.and_then(|frame| frame.into_data().ok()) {
-            whole.add(&data).await;
+            whole.add(&data).await.map_err(Unread::Short)?;
         }
         if !body.is_end_stream() && whole.is_overdue() {
             return Err(Unread::Evicted);

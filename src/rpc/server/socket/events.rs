@@ -14,7 +14,7 @@ use crate::{
     },
 };
 use praline_replica::api::ChainEvent;
-use praline_types::{ByteBudget, Reservation};
+use praline_types::{ByteBudget, Reservation, memory::kept_bytes};
 use std::{collections::VecDeque, pin::pin, sync::Arc, time::Duration};
 use tokio::{
     sync::broadcast::{Receiver, error::RecvError},
@@ -98,7 +98,7 @@ impl Events {
     /// Reserves the memory of a notification until it is sent. A single log can be megabytes in size.
     pub(super) fn counted(&self, text: Vec<u8>) -> Result<Reply, Unread> {
         let memory = ResponseMemory::new(&self.budget, usize::MAX);
-        memory.take(text.len()).map_err(|_| Unread)?;
+        memory.take_unless_short(text.len()).map_err(|_| Unread)?;
         Ok(Reply::text(text).holding(memory))
     }
 
@@ -128,7 +128,7 @@ impl Events {
         let block_bytes = event_bytes(&event);
         self.held_bytes += block_bytes;
         // A single block may exceed the limit.
-        if self.held_bytes > self.bytes_max && self.held_bytes > block_bytes {
+        if self.held_bytes > kept_bytes(self.bytes_max) && self.held_bytes > block_bytes {
             return Err(Unread);
         }
         let reservation = self.budget.reserve(size_of::<Held>()).ok_or(Unread)?;
