@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used)]
 
+mod libraries;
 mod parser;
 mod reports;
 mod rules;
