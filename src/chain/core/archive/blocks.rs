@@ -115,6 +115,15 @@ impl Archive {
         let Some(bytes) = self.store.get(Table::Blocks, &number.to_be_bytes())? else {
             return Ok(self.stored_in_range(number)?.map(Arc::new));
         };
+        // Only now is it certain that the block is not newer than a pinned copy.
+        if let Some(block) = self
+            .borrowed_cache
+            .as_ref()
+            .and_then(|cache| cache.get(number))
+        {
+            return Ok(Some(block));
+        }
+
         let block = Arc::new(decode_block(&bytes)?);
         let mut cache = self.cache.lock();
         // A block that was reverted or replaced meanwhile must not enter the cache.

@@ -6,7 +6,7 @@
 
 use super::{
     Archive, Inner, RevertPoint, StateChanges,
-    cache::BlockCache,
+    cache::{BlockCache, BorrowedCache},
     encoding::decode_u64,
     hold::{Border, Held, Hold, Swept},
     horizon::Retention,
@@ -53,14 +53,19 @@ impl Archive {
     /// Returns a copy for one long read, which not even pruning affects. As long as it exists, data that this archive
     /// deletes or replaces keeps its disk space.
     pub fn pinned(&self) -> Result<Self, StoreError> {
-        let (mut inner, snapshot) = {
-            let inner = self.read();
-            (Inner::clone(&inner), self.store.snapshot()?)
-        };
+        let locked = self.read();
+        let mut inner = Inner::clone(&locked);
+        let snapshot = self.store.snapshot()?;
+        let borrowed_cache = BorrowedCache::of(&self.cache);
+        drop(locked);
+
         if let Some(hold) = &self.hold {
             inner.horizon = hold.horizon();
         }
-        Ok(Self::new(Arc::new(ReadOnly(snapshot))).under(inner))
+        Ok(Self {
+            borrowed_cache: Some(borrowed_cache),
+            ..Self::new(Arc::new(ReadOnly(snapshot))).under(inner)
+        })
     }
 
     /// Returns the archive of a branch, without layers.
@@ -81,7 +86,7 @@ impl Archive {
         Self {
             inherited_bytes: Some(inner.pending_bytes()),
             inner: RwLock::new(inner),
-            cache: Mutex::new(BlockCache::with_bytes(CACHE_BYTES)),
+            cache: Arc::new(Mutex::new(BlockCache::with_bytes(CACHE_BYTES))),
             ..self
         }
     }

@@ -2,8 +2,12 @@
 
 use crate::block::BlockRecord;
 use alloy::primitives::{B256, map::HashMap};
+use parking_lot::Mutex;
 use praline_types::memory::cache_bytes;
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Weak},
+};
 
 /// The largest number of blocks.
 const MAX_BLOCKS: usize = 1024;
@@ -19,6 +23,32 @@ pub(super) struct BlockCache {
     clock: u64,
     pub(super) bytes: usize,
     max_bytes: usize,
+    /// The number of times that its blocks may have been replaced by others.
+    generation: u64,
+}
+
+/// Reads the cache of another archive, for as long as that has replaced no block.
+pub(super) struct BorrowedCache {
+    cache: Weak<Mutex<BlockCache>>,
+    generation: u64,
+}
+
+impl BorrowedCache {
+    pub(super) fn of(cache: &Arc<Mutex<BlockCache>>) -> Self {
+        Self {
+            cache: Arc::downgrade(cache),
+            generation: cache.lock().generation,
+        }
+    }
+
+    pub(super) fn get(&self, number: u64) -> Option<Arc<BlockRecord>> {
+        let cache = self.cache.upgrade()?;
+        let mut cache = cache.lock();
+        if cache.generation != self.generation {
+            return None;
+        }
+        cache.get(number)
+    }
 }
 
 struct Cached {
@@ -42,6 +72,7 @@ impl BlockCache {
             clock: 0,
             bytes: 0,
             max_bytes,
+            generation: 0,
         }
     }
 
@@ -91,6 +122,7 @@ impl BlockCache {
     }
 
     pub(super) fn remove_above(&mut self, number: u64) {
+        self.generation += 1;
         let above: Vec<u64> = self
             .blocks
             .keys()
@@ -103,7 +135,10 @@ impl BlockCache {
     }
 
     pub(super) fn clear(&mut self) {
-        *self = Self::with_bytes(self.max_bytes);
+        *self = Self {
+            generation: self.generation + 1,
+            ..Self::with_bytes(self.max_bytes)
+        };
     }
 
     fn remove(&mut self, number: u64) {

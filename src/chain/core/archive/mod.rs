@@ -71,7 +71,7 @@ use crate::{
     state::{State, StateDiff},
 };
 use alloy::primitives::B256;
-use cache::BlockCache;
+use cache::{BlockCache, BorrowedCache};
 use layer::{Head, Layer, Lookup};
 use parking_lot::{Mutex, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use std::{
@@ -156,7 +156,9 @@ pub trait Checkpoint: Send + Sync {
 pub struct Archive {
     store: Arc<dyn Store>,
     inner: RwLock<Inner>,
-    cache: Mutex<BlockCache>,
+    cache: Arc<Mutex<BlockCache>>,
+    /// The cache of the archive of which this one is a [pinned](Self::pinned) copy.
+    borrowed_cache: Option<BorrowedCache>,
     /// Held during writes to the store.
     flushing: Mutex<()>,
     /// The state in the store, once it was loaded or written. A flush writes its differences from the head.
@@ -217,7 +219,8 @@ impl Archive {
         Self {
             store,
             inner: RwLock::default(),
-            cache: Mutex::default(),
+            cache: Arc::default(),
+            borrowed_cache: None,
             flushing: Mutex::default(),
             stored_state: Mutex::default(),
             epoch: AtomicU64::new(0),
@@ -452,6 +455,7 @@ impl Archive {
         let before = {
             let mut inner = self.write();
             self.epoch.fetch_add(1, Ordering::AcqRel);
+            self.cache.lock().clear();
             (
                 mem::replace(&mut inner.reverted, iter::once(0..u64::MAX).collect()),
                 mem::replace(&mut inner.reverted_at, u64::MAX),

@@ -67,3 +67,18 @@ fn memory_is_bounded_and_reverted_blocks_leave() {
     cache.clear();
     assert_eq!(cache.bytes, 0);
 }
+
+#[test]
+fn a_borrowed_cache_ends_when_blocks_may_have_been_replaced() {
+    let replacements: [fn(&mut BlockCache); 2] = [BlockCache::clear, |cache| cache.remove_above(0)];
+    for replace in replacements {
+        let cache = Arc::new(Mutex::new(BlockCache::default()));
+        cache.lock().insert(block(1, 0));
+        let borrowed = BorrowedCache::of(&cache);
+        assert!(borrowed.get(1).is_some());
+
+        replace(&mut cache.lock());
+        cache.lock().insert(block(1, 5));
+        assert!(borrowed.get(1).is_none());
+    }
+}
