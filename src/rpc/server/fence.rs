@@ -63,6 +63,11 @@ impl Leases {
 
     /// Takes the lease of a gateway's request, and returns a fence unless the request is a probe.
     pub(super) fn enter(&self, headers: &HeaderMap) -> Option<Fence> {
+        // Most requests have a few headers and no lease, so this is cheaper than hashing the name.
+        if headers.keys().all(|name| name != wire::LEASE) {
+            return None;
+        }
+
         let received: Lease = wire::from_header(headers, wire::LEASE)?;
         let is_in_time = is_fresh(received.clock, self.started);
 

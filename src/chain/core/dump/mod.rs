@@ -43,8 +43,12 @@ mod write;
 
 use crate::command::{Cheat, Write};
 use crate::{
-    Chain, ForkRecord, Rejection, archive::store::StoreError, command::load::LoadPart,
-    dump::recorded::Trace, fork::genesis_parts_except, state::StateRead as _,
+    Chain, ForkRecord, Rejection,
+    archive::store::StoreError,
+    command::load::LoadPart,
+    dump::recorded::Trace,
+    fork::genesis_parts_except,
+    state::{State, StateRead as _},
 };
 use alloy::{
     consensus::{Header, ReceiptEnvelope},
@@ -282,14 +286,15 @@ impl Dump {
     }
 
     /// Estimates the memory of the accounts, codes and slots that a load would add to a chain.
+    /// Without a chain it counts all of them, which is faster.
     #[doc(hidden)]
-    pub fn added_state_bytes(&self, chain: &Chain) -> usize {
+    pub fn added_state_bytes(&self, chain: Option<&Chain>) -> usize {
         const ACCOUNT_BYTES: usize = 200;
         const SLOT_BYTES: usize = 160;
 
-        let state = chain.state();
         let sizes = self.accounts.iter().map(|(address, account)| {
-            let Ok(Some(_)) = state.account(*address) else {
+            let has_account = |state: &&State| matches!(state.account(*address), Ok(Some(_)));
+            let Some(state) = chain.map(Chain::state).filter(has_account) else {
                 return ACCOUNT_BYTES + account.code.len() + SLOT_BYTES * account.storage.len();
             };
             let is_set = |slot: &&U256| {

@@ -125,17 +125,30 @@ impl Limited {
             limit,
         }
     }
+
+    #[cold]
+    fn grow(&mut self, more: usize) -> io::Result<()> {
+        if self.bytes.len() + more > self.limit {
+            return Err(io::ErrorKind::OutOfMemory.into());
+        }
+        grow_buffer(&mut self.bytes, more, self.limit, self.user)
+            .map_err(|shortage| io::Error::new(io::ErrorKind::OutOfMemory, shortage))
+    }
 }
 
 impl io::Write for Limited {
     fn write(&mut self, part: &[u8]) -> io::Result<usize> {
-        if self.bytes.len() + part.len() > self.limit {
-            return Err(io::ErrorKind::OutOfMemory.into());
-        }
-        grow_buffer(&mut self.bytes, part.len(), self.limit, self.user)
-            .map_err(|shortage| io::Error::new(io::ErrorKind::OutOfMemory, shortage))?;
-        self.bytes.extend_from_slice(part);
+        self.write_all(part)?;
         Ok(part.len())
+    }
+
+    #[inline]
+    fn write_all(&mut self, part: &[u8]) -> io::Result<()> {
+        if self.bytes.len() + part.len() > self.bytes.capacity().min(self.limit) {
+            self.grow(part.len())?;
+        }
+        self.bytes.extend_from_slice(part);
+        Ok(())
     }
 
     fn flush(&mut self) -> io::Result<()> {

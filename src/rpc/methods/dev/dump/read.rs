@@ -52,7 +52,10 @@ pub(super) fn read(
     let (dump, _) = parse(json)?;
 
     // A load that runs out of memory would leave a part of the dump in place of the chain.
-    let memory = promise_load(dump.added_state_bytes(chain), entry_bytes).map_err(does_not_fit)?;
+    let promise_beside = |chain| promise_load(dump.added_state_bytes(chain), entry_bytes);
+    let memory = promise_beside(None)
+        .or_else(|_| promise_beside(Some(chain)))
+        .map_err(does_not_fit)?;
     Ok((dump, memory))
 }
 
