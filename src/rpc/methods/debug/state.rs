@@ -12,6 +12,7 @@ use crate::{
         error::{Cause, RpcError},
         format::{Json, Object, write_data},
         params::{Argument, Number},
+        response::promise_response,
     },
 };
 use alloy::{
@@ -26,6 +27,9 @@ use praline_chain::{
     view::View,
 };
 use std::sync::Arc;
+
+/// The JSON of a slot with its hash and its value.
+const SLOT_JSON_BYTES: usize = 220;
 
 pub(super) const METHODS: &[Method] = methods![
     read body "debug_accountInfoAt" => account_info_at;
@@ -87,6 +91,7 @@ async fn storage_range_at(
                 block, index, address, stored, page, limits,
             )?)
         })?;
+        let _memory = promise_response(range.slots.len() * SLOT_JSON_BYTES, limits.bytes)?;
         Ok(Json::object(|o| {
             o.object("storage", |o| {
                 for (hash, slot, value) in &range.slots {

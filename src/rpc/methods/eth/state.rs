@@ -7,6 +7,7 @@ use crate::{
         error::{Cause, RpcError},
         format::{Json, Object, write_data},
         params::{Argument, Fields, Input, Params, ProofKey, Slot},
+        response::make_room,
     },
 };
 use alloy::{
@@ -19,7 +20,12 @@ use praline_chain::{
     state::{AccountInfo, AccountProof, StateRead},
     view::{View, ViewError},
 };
+use praline_types::memory::{Promise, User};
 use std::sync::Arc;
+
+/// The nodes that prove a slot of a large contract, and the JSON of its other fields.
+const SLOT_PROOF_BYTES: usize = 2 << 10;
+const SLOT_FIELDS_BYTES: usize = 200;
 
 pub(super) const METHODS: &[Method] = methods![
     read "eth_accounts" | "personal_listAccounts" | "eth_requestAccounts" => accounts;
@@ -162,9 +168,21 @@ async fn proof(
         .slots(call.group())
         .check(keys.len(), "slots")?;
     let slots: Vec<U256> = keys.iter().map(|key| key.slot).collect();
+    let mut memory = Promise::of_small_objects(User::Responses, slots.len() * SLOT_PROOF_BYTES)?;
     let proof = prove(&call, block, address, slots).await?;
+    memory.settle();
+
+    let nodes = proof.storage.iter().flat_map(|(.., nodes)| nodes);
+    let node_bytes: usize = nodes
+        .chain(&proof.proof)
+        .map(|node| 2 * node.len() + r#""0x","#.len())
+        .sum();
+    let mut out = Vec::new();
+    let bytes = node_bytes + (keys.len() + 2) * SLOT_FIELDS_BYTES;
+    make_room(&mut out, bytes, call.node.limits.response_bytes)?;
+
     let account = proof.account.unwrap_or(NO_ACCOUNT);
-    Ok(Json::object(|o| {
+    Object::write(&mut out, |o| {
         o.data("address", address);
         o.quantity("balance", account.balance);
         o.data("codeHash", account.code_hash);
@@ -192,7 +210,8 @@ async fn proof(
                 });
             }
         });
-    }))
+    });
+    Ok(Json::raw(out))
 }
 
 /// Proves an account and some slots at a block, using the head's trie or one rolled back to that block.

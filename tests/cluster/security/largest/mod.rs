@@ -18,6 +18,7 @@ use tempfile::TempDir;
 
 const CLIENTS: usize = 4;
 const SHORT_ROUNDS: u64 = 12;
+const UNREFUSED_BODY_BYTES: usize = 1 << 20;
 /// A refusal may have waited for the other clients' work, but never for a timeout.
 const REFUSAL_TIME_MAX: Duration = Duration::from_mins(1);
 /// The kinds of parameters through which a cheat stores something large.
@@ -108,7 +109,16 @@ async fn start_limited(limit: &str, nodes: u16) -> (Running, TempDir) {
 async fn refusal(port: u16, request: &str) -> io::Result<Option<String>> {
     let mut connection = Connection::open(([127, 0, 0, 1], port).into()).await?;
     let begun = Instant::now();
-    let response = connection.post(request).await?;
+    let response = match connection.post(request).await {
+        Ok(response) => response,
+        // A node stops reading a refused body if this busy client pauses for half a second.
+        Err(error) if request.len() > UNREFUSED_BODY_BYTES => {
+            let mut other = Connection::open(([127, 0, 0, 1], port).into()).await?;
+            other.post(&body("eth_chainId", "")).await?;
+            return Ok(Some(error.to_string()));
+        }
+        Err(error) => return Err(error),
+    };
 
     let start = String::from_utf8_lossy(&response[..response.len().min(1_000)]);
     let is_refused = !start.contains(r#""result":"#)
