@@ -42,7 +42,10 @@ impl<'a> Examiner<'a, '_, '_> {
             check: culprit::missing_function(site).map(|check| (check, Presentation::default())),
             ..Findings::default()
         };
-        let Some(decision) = decision.filter(|_| findings.check.is_none()) else {
+        if findings.check.is_some() {
+            return findings;
+        }
+        let Some(decision) = decision else {
             return findings;
         };
 
@@ -116,7 +119,11 @@ impl<'a> Examiner<'a, '_, '_> {
 
         let listed = self.list(&decision, &operands);
         if listed.0.has_named_value() {
-            let span = site.span_of(index).filter(|_| decision.statement.is_some());
+            let span = if decision.statement.is_some() {
+                site.span_of(index)
+            } else {
+                None
+            };
             findings.choices.push((span.cloned(), listed));
         }
     }

@@ -62,18 +62,14 @@ pub(crate) async fn begin(call: &Call, failure: Failure) -> Option<Explanation> 
 
     let printer = &call.context.printer;
     let mut must_wait = false;
-    let mut print = printer
-        .stack_traces
-        .clone()
-        .filter(|_| !printer.is_narrated());
-    if print.is_some() {
-        match printer
-            .narrator
-            .as_ref()
-            .and_then(|narrator| narrator.reserve())
-        {
-            Some(reserved) => print = Some(Print(Arc::new(move |text| reserved.trace(text)))),
-            None => must_wait = true,
+    let mut print = None;
+    if printer.stack_traces.is_some() && !printer.is_narrated() {
+        let narrator = printer.narrator.as_ref();
+        if let Some(reserved) = narrator.and_then(|narrator| narrator.reserve()) {
+            print = Some(Print(Arc::new(move |text| reserved.trace(text))));
+        } else {
+            print.clone_from(&printer.stack_traces);
+            must_wait = true;
         }
     }
 
