@@ -177,7 +177,7 @@ impl Journal {
         self.drop_old_records(state, now);
     }
 
-    /// Frees what has expired or has to give way, also while no entries arrive.
+    /// Frees what has expired or exceeds the memory budget, also while no entries arrive.
     pub(crate) fn tick(&self, now: Duration) {
         self.drop_old_records(&mut self.state.lock(), now);
     }

@@ -27,7 +27,7 @@ use praline_chain::{
     dump::{self, DumpError},
 };
 use praline_replica::chains::{ChainCost, ChainError, ChainSummary, Chains, HeldChain, NewChain};
-use praline_types::memory::{Promise, User};
+use praline_types::memory::{MemoryReservation, User};
 use serde_json::{Value, json};
 use std::{io::ErrorKind, sync::Arc};
 
@@ -227,13 +227,13 @@ async fn create(call: Call, ChainOptions(mut new): ChainOptions) -> RpcResult {
 }
 
 /// Gives a new chain the dump, the network and the rules of `NAME` or `NAME/branch/BRANCH`.
-/// The promise covers the dump.
+/// The reservation covers the dump.
 async fn copy(
     call: &Call,
     chains: &Chains,
     from: &str,
     new: &mut NewChain,
-) -> Result<Promise, RpcError> {
+) -> Result<MemoryReservation, RpcError> {
     let (name, branch) = from
         .split_once(branches::PREFIX)
         .map_or((from, None), |(name, branch)| (name, Some(branch)));

@@ -135,7 +135,7 @@ impl Urls {
     }
 
     /// Removes expired filters, branches and chaos URLs, and frees what subscribers of branches
-    /// have left, and whatever has to give way because memory is short.
+    /// have left, and whatever has to be evicted because memory is short.
     pub(crate) fn tick(&self) {
         let node = self.main.node();
         node.journal.tick(node.host.uptime());

@@ -1,9 +1,9 @@
 //! Estimates the memory size of blocks, to enforce limits and to decide when to use a blocking thread.
 
-use super::{error::RpcError, response::promise_response};
+use super::{error::RpcError, response::reserve_response};
 use praline_chain::{block::BlockRecord, transaction::SignedTransaction};
 use praline_replica::api::ChainEvent;
-use praline_types::memory::Promise;
+use praline_types::memory::MemoryReservation;
 
 /// The total size of blocks that may be searched or formatted without a blocking thread, in bytes.
 pub(crate) const SHORT_BYTES: usize = 256 * 1024;
@@ -24,8 +24,8 @@ pub(crate) fn left_after(block: &BlockRecord, bytes: usize) -> Option<usize> {
 }
 
 /// Asks for the memory of a response with the whole transactions of a block.
-pub(crate) fn promise_block(block: &BlockRecord) -> Result<Promise, RpcError> {
-    promise_response(json_bytes(block), usize::MAX)
+pub(crate) fn reserve_block(block: &BlockRecord) -> Result<MemoryReservation, RpcError> {
+    reserve_response(json_bytes(block), usize::MAX)
 }
 
 /// Returns the approximate size of a block's whole transactions as JSON.

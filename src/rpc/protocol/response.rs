@@ -5,7 +5,7 @@ use super::error::{Cause, RpcError};
 use parking_lot::Mutex;
 use praline_types::{
     ByteBudget, Reservation,
-    memory::{Promise, Shortage, User, check_held, grow_buffer},
+    memory::{MemoryReservation, Shortage, User, check_held, grow_buffer},
 };
 use std::{borrow::Cow, sync::Arc};
 
@@ -46,11 +46,11 @@ pub(crate) fn make_room(response: &mut Vec<u8>, more: usize, limit: usize) -> Re
 }
 
 /// Asks for the memory of a response of about `bytes`, whose buffer will double as it grows.
-pub(crate) fn promise_response(bytes: usize, limit: usize) -> Result<Promise, RpcError> {
+pub(crate) fn reserve_response(bytes: usize, limit: usize) -> Result<MemoryReservation, RpcError> {
     if bytes > limit {
         return Err(too_large(limit));
     }
-    Ok(Promise::of(User::Responses, bytes / 2 * 5)?)
+    Ok(MemoryReservation::of(User::Responses, bytes / 2 * 5)?)
 }
 
 /// Reserves memory for a partially built list while other work runs.

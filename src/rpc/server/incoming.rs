@@ -7,7 +7,7 @@
 
 use praline_types::{
     ByteBudget, Reservation,
-    memory::{Promise, Shortage, User, grow_buffer},
+    memory::{MemoryReservation, Shortage, User, grow_buffer},
 };
 use std::{
     io,
@@ -194,7 +194,7 @@ impl Unfinished {
 
         // The socket's reader doubles its buffer, and then copies the message out of it.
         let is_next_step = self.bytes / MESSAGE_STEP_BYTES > steps_before;
-        if is_next_step && Promise::of(User::Requests, 2 * self.bytes).is_err() {
+        if is_next_step && MemoryReservation::of(User::Requests, 2 * self.bytes).is_err() {
             return false;
         }
 

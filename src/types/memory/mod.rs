@@ -2,8 +2,8 @@
 //!
 //! The budget is the memory that the process really has left. The program [tells how to
 //! measure](measure_with) it, and until then nothing is limited. Work that is about to allocate
-//! much memory asks first, with a [`Promise`] or with [`grow_buffer`]. What is only kept for later
-//! gives way: caches shrink first, and then whatever [clients have not read](kept_bytes).
+//! much memory asks first, with a [`MemoryReservation`] or with [`grow_buffer`]. When memory is
+//! short, caches shrink first, and then whatever [clients have not read](kept_bytes) is evicted.
 //!
 //! *Invariant.* The budget never changes the result of a log entry.
 
@@ -13,8 +13,8 @@ mod work;
 use std::sync::atomic::{AtomicU8, AtomicUsize, Ordering::Relaxed};
 pub use users::{Holding, User, largest_user, take_work_peak};
 pub use work::{
-    Free, Promise, Shortage, TraceShare, Turn, check_held, grow_buffer, measure_with, promise_load,
-    write_bytes,
+    Free, MemoryReservation, Shortage, TraceShare, Turn, check_held, grow_buffer, measure_with,
+    reserve_load, write_bytes,
 };
 
 /// What each list of unread events may keep while memory is short, so that a client that is up to

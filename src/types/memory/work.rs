@@ -1,6 +1,6 @@
 //! Decides whether the process has the memory for a large piece of work, before it is allocated.
 //!
-//! Each decision measures the process afresh, so memory that nobody counts is included. Only what
+//! Each decision measures the process afresh, so it includes memory that is not counted. Only what
 //! other work has announced and may not have allocated yet has to be added to the measurement.
 
 use super::{Holding, Pressure, TRACE_BYTES_MAX, User, largest_user, pressure};
@@ -35,7 +35,7 @@ const AMPLE_BYTES: usize = 2 << 30;
 static MEASURE: OnceLock<fn() -> Option<Free>> = OnceLock::new();
 static MEMBERS: AtomicUsize = AtomicUsize::new(1);
 static TURNS: AtomicUsize = AtomicUsize::new(0);
-static PROMISED_BYTES: AtomicUsize = AtomicUsize::new(0);
+static RESERVED_BYTES: AtomicUsize = AtomicUsize::new(0);
 
 /// The memory that a process has left, in bytes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -118,15 +118,15 @@ fn margin(held_bytes: usize) -> usize {
 
 /// Memory that some work may allocate until this is dropped.
 #[derive(Debug)]
-pub struct Promise {
+pub struct MemoryReservation {
     holding: Holding,
     has_small_objects: bool,
     /// The part that a measurement may not include yet.
     pending: usize,
 }
 
-impl Promise {
-    /// Creates a promise of no bytes.
+impl MemoryReservation {
+    /// Creates a reservation of no bytes.
     fn new(user: User) -> Self {
         Self {
             holding: Holding::new(user),
@@ -137,17 +137,17 @@ impl Promise {
 
     /// Asks for `bytes` of memory.
     pub fn of(user: User, bytes: usize) -> Result<Self, Shortage> {
-        let mut promise = Self::new(user);
-        promise.next_step(bytes)?;
-        Ok(promise)
+        let mut reservation = Self::new(user);
+        reservation.next_step(bytes)?;
+        Ok(reservation)
     }
 
     /// Asks for `bytes` of objects that each take less than a megabyte.
     pub fn of_small_objects(user: User, bytes: usize) -> Result<Self, Shortage> {
-        let mut promise = Self::new(user);
-        promise.has_small_objects = true;
-        promise.next_step(bytes)?;
-        Ok(promise)
+        let mut reservation = Self::new(user);
+        reservation.has_small_objects = true;
+        reservation.next_step(bytes)?;
+        Ok(reservation)
     }
 
     /// Asks for `bytes` more, after the memory of the earlier steps has been allocated.
@@ -161,10 +161,10 @@ impl Promise {
         Ok(())
     }
 
-    /// Notes that the promised memory has been allocated.
+    /// Notes that the reserved memory has been allocated.
     pub fn settle(&mut self) {
         if self.pending > 0 {
-            PROMISED_BYTES.fetch_sub(std::mem::take(&mut self.pending), Relaxed);
+            RESERVED_BYTES.fetch_sub(std::mem::take(&mut self.pending), Relaxed);
         }
     }
 
@@ -175,26 +175,26 @@ impl Promise {
         let bytes = bytes.min(usize::MAX >> 8);
 
         // The sum is read first. Work that ends in between then counts twice, and never not at all.
-        let promised = PROMISED_BYTES.fetch_add(bytes, Relaxed) + bytes;
-        let promised = promised + TURNS.load(Relaxed).saturating_sub(1) * TURN_BYTES;
+        let reserved = RESERVED_BYTES.fetch_add(bytes, Relaxed) + bytes;
+        let reserved = reserved + TURNS.load(Relaxed).saturating_sub(1) * TURN_BYTES;
         let free = measured();
         let outcome = free.map_or(Ok(()), |free| {
             if self.has_small_objects {
-                free.check_small(promised)
+                free.check_small(reserved)
             } else {
-                free.check_large(promised, held_bytes)
+                free.check_large(reserved, held_bytes)
             }
         });
 
         match outcome {
             Ok(()) => self.pending += bytes,
-            Err(_) => drop(PROMISED_BYTES.fetch_sub(bytes, Relaxed)),
+            Err(_) => drop(RESERVED_BYTES.fetch_sub(bytes, Relaxed)),
         }
         outcome.map(|()| free)
     }
 }
 
-impl Drop for Promise {
+impl Drop for MemoryReservation {
     fn drop(&mut self) {
         self.settle();
     }
@@ -210,7 +210,7 @@ pub fn check_held(held_bytes: usize) -> Result<(), Shortage> {
 
 /// Asks for the memory with which the members of the process can finish a load, whose entries have
 /// `entry_bytes` in all, and add `state_bytes` to the chain.
-pub fn promise_load(state_bytes: usize, entry_bytes: usize) -> Result<Promise, Shortage> {
+pub fn reserve_load(state_bytes: usize, entry_bytes: usize) -> Result<MemoryReservation, Shortage> {
     // Storing the new state takes about as much as one more member would.
     let members = MEMBERS.load(Relaxed);
     let lasting_bytes = entry_bytes + (members + 1) * state_bytes;
@@ -221,7 +221,7 @@ pub fn promise_load(state_bytes: usize, entry_bytes: usize) -> Result<Promise, S
     }
 
     let unstored_bytes = members * UNSTORED_COPIES * entry_bytes.min(UNSTORED_BYTES_MAX);
-    Promise::of_small_objects(User::Dumps, unstored_bytes.max(lasting_bytes))
+    MemoryReservation::of_small_objects(User::Dumps, unstored_bytes.max(lasting_bytes))
 }
 
 /// Makes room for `more` bytes in a buffer that will never hold more than `bytes_max`.
@@ -242,14 +242,14 @@ pub fn grow_buffer(
 
     // The old buffer exists until it is copied, so a smaller step may fit where a doubling does
     // not.
-    let mut promise = Promise::new(user);
+    let mut reservation = MemoryReservation::new(user);
     let mut ask = |capacity: usize| {
         let capacity = capacity.min(bytes_max).max(needed);
-        let free = promise.announce(capacity, capacity)?;
+        let free = reservation.announce(capacity, capacity)?;
         Ok((capacity, free))
     };
     let (capacity, free) = ask(2 * buffer.capacity()).or_else(|_: Shortage| ask(needed / 8 * 9))?;
-    promise.holding.set(buffer.capacity() + capacity);
+    reservation.holding.set(buffer.capacity() + capacity);
 
     let length = buffer.len();
     buffer.reserve_exact(capacity - length);
@@ -260,7 +260,7 @@ pub fn grow_buffer(
     Ok(())
 }
 
-/// The right to run an execution or a search, whose memory nobody can know beforehand.
+/// The right to run an execution or a search, whose memory is not known beforehand.
 #[derive(Debug)]
 pub struct Turn(());
 
@@ -273,7 +273,7 @@ impl Turn {
             return Some(turn);
         }
 
-        let needed = (others + 1) * TURN_BYTES + PROMISED_BYTES.load(Relaxed);
+        let needed = (others + 1) * TURN_BYTES + RESERVED_BYTES.load(Relaxed);
         let has_room = measured().is_none_or(|free| free.check_large(needed, needed).is_ok());
         has_room.then_some(turn)
     }
@@ -287,11 +287,11 @@ impl Drop for Turn {
 
 /// The memory of one trace, which is free again when this is dropped.
 #[derive(Debug)]
-pub struct TraceShare(Promise);
+pub struct TraceShare(MemoryReservation);
 
 impl Default for TraceShare {
     fn default() -> Self {
-        Self(Promise::new(User::Traces))
+        Self(MemoryReservation::new(User::Traces))
     }
 }
 
@@ -299,19 +299,19 @@ impl TraceShare {
     /// Takes `more` bytes, and returns whether the process had them. They stay pending, because a
     /// trace allocates half of its memory only at its end.
     pub fn grow(&mut self, more: usize) -> bool {
-        let promise = &mut self.0;
-        let held = promise.holding.bytes().saturating_add(more);
+        let reservation = &mut self.0;
+        let held = reservation.holding.bytes().saturating_add(more);
         let of_all_traces = User::Traces.bytes().saturating_add(more);
         if of_all_traces > TRACE_BYTES_MIN {
             // While a trace is copied, it needs twice what it has counted. A quarter of that
             // exists.
-            let pending = held.saturating_add(held / 2) - promise.pending;
+            let pending = held.saturating_add(held / 2) - reservation.pending;
             let is_allowed = of_all_traces <= TRACE_BYTES_MAX.load(Relaxed);
-            if !is_allowed || promise.announce(pending, held).is_err() {
+            if !is_allowed || reservation.announce(pending, held).is_err() {
                 return false;
             }
         }
-        promise.holding.set(held);
+        reservation.holding.set(held);
         true
     }
 }

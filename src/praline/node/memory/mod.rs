@@ -171,7 +171,7 @@ impl Gauge {
         peaks.fold(0, u64::max)
     }
 
-    /// Decides what gives way before a write is refused. Caches go first, and large traces and
+    /// Decides what shrinks before a write is refused. Caches go first, and large traces and
     /// unread events follow.
     fn share(&self, memory: MemoryUse) {
         let cache_percent = if memory.is_tight() {

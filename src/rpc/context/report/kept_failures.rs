@@ -329,7 +329,7 @@ impl KeptFailures {
         true
     }
 
-    /// Frees the failures that have to give way, also while no new ones arrive.
+    /// Evicts the failures that exceed the memory budget, also while no new ones arrive.
     pub(crate) fn tick(&self) {
         self.0.lock().drop_oldest_beyond(present_limit());
     }

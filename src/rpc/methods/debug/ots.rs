@@ -16,7 +16,7 @@ use crate::{
         format::{self, Json, List, Object, TransactionPage, TransactionPosition},
         limits::Limits,
         params::{Argument, Number},
-        response::{promise_response, too_large},
+        response::{reserve_response, too_large},
     },
 };
 use alloy::{
@@ -266,7 +266,7 @@ type BlockMatches = (Arc<BlockRecord>, Vec<usize>);
 /// Writes a page for Otterscan: the newest transaction first.
 fn page(view: &View, mut found: Vec<BlockMatches>, is_first: bool, is_last: bool) -> RpcResult {
     let bytes = found.iter().map(|(block, _)| json_bytes(block)).sum();
-    let _memory = promise_response(bytes, usize::MAX)?;
+    let _memory = reserve_response(bytes, usize::MAX)?;
 
     found.sort_by_key(|(block, _)| std::cmp::Reverse(block.header.number));
     let all = || {

@@ -12,7 +12,7 @@ use crate::{
         error::{Cause, RpcError},
         format::{Json, Object, write_data},
         params::{Argument, Number},
-        response::promise_response,
+        response::reserve_response,
     },
 };
 use alloy::{
@@ -91,7 +91,7 @@ async fn storage_range_at(
                 block, index, address, stored, page, limits,
             )?)
         })?;
-        let _memory = promise_response(range.slots.len() * SLOT_JSON_BYTES, limits.bytes)?;
+        let _memory = reserve_response(range.slots.len() * SLOT_JSON_BYTES, limits.bytes)?;
         Ok(Json::object(|o| {
             o.object("storage", |o| {
                 for (hash, slot, value) in &range.slots {

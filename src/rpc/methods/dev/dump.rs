@@ -28,7 +28,7 @@ use praline_replica::{
     api::WriteError,
     load::{LoadError, load_dump, merge_dump},
 };
-use praline_types::memory::{Promise, User};
+use praline_types::memory::{MemoryReservation, User};
 pub(crate) use read::parse as parse_dump;
 use std::{io, sync::Arc};
 
@@ -76,7 +76,7 @@ async fn dump_state(call: Call, historical: Option<bool>) -> RpcResult {
             .and_then(|()| Ok(out.out.finish()?.bytes));
         match written {
             Ok(bytes) => {
-                let _memory = Promise::of(User::Responses, 2 * bytes.len())?;
+                let _memory = MemoryReservation::of(User::Responses, 2 * bytes.len())?;
                 Ok(Json::data(bytes))
             }
             Err(DumpError::Write(error)) if error.kind() == io::ErrorKind::OutOfMemory => {

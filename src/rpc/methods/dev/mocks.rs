@@ -5,7 +5,7 @@ use crate::{
     methods::table::{Method, methods},
     protocol::{
         format::{Json, List, Object},
-        response::{promise_response, too_large},
+        response::{reserve_response, too_large},
     },
 };
 use alloy::primitives::{Address, Bytes};
@@ -67,7 +67,7 @@ async fn list(call: Call, address: Option<Address>) -> RpcResult {
             check_held(bytes)?;
         }
 
-        let _memory = promise_response(bytes, limit)?;
+        let _memory = reserve_response(bytes, limit)?;
         let write = |list: &mut List<'_>| {
             for (address, mock) in &all {
                 Object::write(list.next(), |o| {

@@ -7,11 +7,11 @@ use crate::{
     },
     methods::table::{Method, methods},
     protocol::{
-        block_size::{is_large, promise_block},
+        block_size::{is_large, reserve_block},
         error::RpcError,
         format::{self, BlockBody, Json},
         params::Argument,
-        response::promise_response,
+        response::reserve_response,
     },
 };
 use alloy::{
@@ -119,7 +119,7 @@ pub(crate) async fn block<B: Argument + Into<BlockId>>(
     let total = total_difficulty(&call, &block).await?;
     let context = Arc::clone(&call.context);
     let write = move || {
-        let _memory = is_long.then(|| promise_block(&block)).transpose()?;
+        let _memory = is_long.then(|| reserve_block(&block)).transpose()?;
         let json = Json::object(|o| {
             format::block_fields(o, &block, body, is_pending(id));
             o.quantity_if("totalDifficulty", total);
@@ -167,7 +167,7 @@ async fn receipts(call: Call, block: BlockId) -> RpcResult {
     let context = Arc::clone(&call.context);
     show_whole(&call, block, move |record| {
         let limit = context.node.limits.response_bytes;
-        let _memory = promise_response(format::receipts_bytes(&record.receipts), limit)?;
+        let _memory = reserve_response(format::receipts_bytes(&record.receipts), limit)?;
         let chain = context.backend.local();
         Ok(format::receipts(
             record,

@@ -13,7 +13,7 @@ use crate::{
         format::{self, Json},
         jsonrpc,
         params::{Anything, Argument, Input, Message, TypedDataHash},
-        response::promise_response,
+        response::reserve_response,
     },
 };
 use alloy::{
@@ -30,7 +30,7 @@ use praline_chain::{
     keyring::passphrase_hash,
     view::View,
 };
-use praline_types::memory::Promise;
+use praline_types::memory::MemoryReservation;
 use std::{borrow::Cow, sync::Arc};
 
 pub(super) const METHODS: &[Method] = methods![
@@ -112,10 +112,10 @@ async fn sign_typed_data(call: Call, address: Address, TypedText(text): TypedTex
 }
 
 /// Asks for the memory of a response that has the transaction twice, in hex.
-fn promise_for(call: &Call, request: &TransactionRequest) -> Result<Promise, RpcError> {
+fn reserve_for(call: &Call, request: &TransactionRequest) -> Result<MemoryReservation, RpcError> {
     let listed = request.access_list.as_ref().map_or(0, AccessList::size);
     let input = request.input.input().map_or(0, |input| input.len());
-    promise_response(4 * (listed + input), call.node.limits.response_bytes)
+    reserve_response(4 * (listed + input), call.node.limits.response_bytes)
 }
 
 /// Completes a request as `eth_sendTransaction` would: nonce, gas and fees.
@@ -176,7 +176,7 @@ async fn sign_transaction(
     request: TransactionRequest,
     passphrase: Option<Passphrase>,
 ) -> RpcResult {
-    let _memory = promise_for(&call, &request)?;
+    let _memory = reserve_for(&call, &request)?;
     let (chain, sender, transaction) = complete(&call, request).await?;
     let now_ms = call.backend.now_ms();
     let account = match (chain.open_key(sender, now_ms), passphrase) {
@@ -208,7 +208,7 @@ fn signing_payload(transaction: &TypedTransaction) -> Vec<u8> {
 async fn fill_transaction(call: Call, request: TransactionRequest) -> RpcResult {
     // viem calls this method in place of `eth_estimateGas`.
     let call = call.with_rule(Rule::Send(SendRule::ServesAsEstimate));
-    let _memory = promise_for(&call, &request)?;
+    let _memory = reserve_for(&call, &request)?;
     let (_, sender, transaction) = complete(&call, request).await?;
     Ok(Json::object(|o| {
         o.data("raw", signing_payload(&transaction));

@@ -20,7 +20,7 @@ use praline_chain::{
     state::{AccountInfo, AccountProof, StateRead},
     view::{View, ViewError},
 };
-use praline_types::memory::{Promise, User};
+use praline_types::memory::{MemoryReservation, User};
 use std::sync::Arc;
 
 /// The nodes that prove a slot of a large contract, and the JSON of its other fields.
@@ -168,7 +168,8 @@ async fn proof(
         .slots(call.group())
         .check(keys.len(), "slots")?;
     let slots: Vec<U256> = keys.iter().map(|key| key.slot).collect();
-    let mut memory = Promise::of_small_objects(User::Responses, slots.len() * SLOT_PROOF_BYTES)?;
+    let mut memory =
+        MemoryReservation::of_small_objects(User::Responses, slots.len() * SLOT_PROOF_BYTES)?;
     let proof = prove(&call, block, address, slots).await?;
     memory.settle();
 

@@ -18,7 +18,7 @@ use crate::{
         error::RpcError,
         format::{self, Json, List, TransactionPosition},
         params::{Argument, Params},
-        response::promise_response,
+        response::reserve_response,
     },
 };
 use alloy::{
@@ -424,7 +424,7 @@ async fn find_receipt(call: &Call, hash: B256) -> Result<Option<Json>, RpcError>
     let bytes = record.map_or(0, |record| {
         format::receipts_bytes(std::slice::from_ref(record))
     });
-    let _memory = promise_response(bytes, limit)?;
+    let _memory = reserve_response(bytes, limit)?;
     let is_long = record.is_some_and(|record| record.receipt.logs().len() > SHORT_LOGS);
     let write = move || Ok(Some(format::receipt(&block, index, pricing)));
     call.run_if(is_long, write).await

@@ -6,7 +6,7 @@ use crate::{
     protocol::{
         error::RpcError,
         format::{self, Json, Object},
-        response::promise_response,
+        response::reserve_response,
     },
 };
 use alloy::{
@@ -15,7 +15,7 @@ use alloy::{
     primitives::{Address, hex},
 };
 use praline_chain::{Chain, transaction::SignedTransaction};
-use praline_types::memory::Promise;
+use praline_types::memory::MemoryReservation;
 use std::sync::Arc;
 
 pub(super) const METHODS: &[Method] = methods![
@@ -77,26 +77,26 @@ pub(super) async fn show(
     write: impl FnOnce(&Chain) -> RpcResult + Send + 'static,
 ) -> RpcResult {
     let (chain, limit) = (call.chain().await?, call.node.limits.response_bytes);
-    let _memory = promise_for(chain.pool().iter(), limit)?;
+    let _memory = reserve_for(chain.pool().iter(), limit)?;
     call.run(move || write(&chain)).await
 }
 
 /// Asks for the memory of a response with these transactions, which may have `limit` bytes.
-fn promise_for<'t>(
+fn reserve_for<'t>(
     transactions: impl Iterator<Item = &'t Arc<SignedTransaction>>,
     limit: usize,
-) -> Result<Promise, RpcError> {
+) -> Result<MemoryReservation, RpcError> {
     let bytes = transactions.map(|tx| {
         let input = tx.envelope.input().len();
         let lists = tx.envelope.encode_2718_len().saturating_sub(input);
         TRANSACTION_BYTES + 2 * input + LIST_GROWTH * lists
     });
-    promise_response(bytes.sum(), limit)
+    reserve_response(bytes.sum(), limit)
 }
 
 async fn content_from(call: Call, sender: Address) -> RpcResult {
     let chain = call.chain().await?;
-    let _memory = promise_for(
+    let _memory = reserve_for(
         chain.pool().of_sender(sender),
         call.node.limits.response_bytes,
     )?;

@@ -6,7 +6,7 @@ use crate::protocol::{
     limits::{Group, Limit, Limits},
 };
 use praline_types::{
-    memory::{Promise, User, write_bytes},
+    memory::{MemoryReservation, User, write_bytes},
     parsed_json_bytes,
 };
 use std::{
@@ -106,7 +106,7 @@ pub(crate) fn admit_parameters(
     json: &str,
     limit: Limit,
     entry_bytes_max: impl FnOnce() -> usize,
-) -> Result<Option<Promise>, RpcError> {
+) -> Result<Option<MemoryReservation>, RpcError> {
     if json.len() > limit.value / BYTES_PER_BYTE {
         check_values(json, limit, "the parameters").map_err(RpcError::invalid_params)?;
     }
@@ -119,5 +119,5 @@ pub(crate) fn admit_parameters(
     let parsed_bytes = parsed_json_bytes(json.as_bytes()).min(limit.value);
     let written_bytes = write_bytes(data_bytes.min(entry_bytes_max()));
     let bytes = parsed_bytes + written_bytes.max(DATA_COPIES * data_bytes);
-    Ok(Some(Promise::of(User::Requests, bytes)?))
+    Ok(Some(MemoryReservation::of(User::Requests, bytes)?))
 }

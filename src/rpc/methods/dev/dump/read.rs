@@ -8,7 +8,7 @@ use crate::protocol::{
 use flate2::read::GzDecoder;
 use praline_chain::{Chain, dump::Dump};
 use praline_replica::load::LoadError;
-use praline_types::memory::{Promise, Shortage, User, grow_buffer, promise_load};
+use praline_types::memory::{MemoryReservation, Shortage, User, grow_buffer, reserve_load};
 use std::{
     borrow::Cow,
     io::{self, Read as _},
@@ -39,36 +39,36 @@ fn does_not_fit(shortage: Shortage) -> RpcError {
 }
 
 /// Reads compressed or plain JSON, and checks that it fits into the memory beside this chain. The
-/// promise covers the load.
+/// reservation covers the load.
 pub(super) fn read(
     bytes: &[u8],
     chain: &Chain,
     text_limit: Limit,
     memory_limit: Limit,
-) -> Result<(Dump, Promise), RpcError> {
+) -> Result<(Dump, MemoryReservation), RpcError> {
     let json = decompressed(bytes, text_limit)?;
     refuse_dense(&json, memory_limit)?;
     let entry_bytes = json.len() / TEXT_BYTES_PER_ENTRY_BYTE;
     let (dump, _) = parse(json)?;
 
     // A load that runs out of memory would leave a part of the dump in place of the chain.
-    let promise_beside = |chain| promise_load(dump.added_state_bytes(chain), entry_bytes);
-    let memory = promise_beside(None)
-        .or_else(|_| promise_beside(Some(chain)))
+    let reserve_beside = |chain| reserve_load(dump.added_state_bytes(chain), entry_bytes);
+    let memory = reserve_beside(None)
+        .or_else(|_| reserve_beside(Some(chain)))
         .map_err(does_not_fit)?;
     Ok((dump, memory))
 }
 
-/// Parses a dump, and frees its text. The promise covers the dump until it is loaded.
-pub(crate) fn parse(json: Cow<'_, [u8]>) -> Result<(Dump, Promise), RpcError> {
+/// Parses a dump, and frees its text. The reservation covers the dump until it is loaded.
+pub(crate) fn parse(json: Cow<'_, [u8]>) -> Result<(Dump, MemoryReservation), RpcError> {
     let objects = count(&json, b'{');
     let usual_objects = objects.min(json.len() / OBJECT_TEXT_BYTES_MIN);
     let object_bytes =
         usual_objects * USUAL_OBJECT_BYTES + (objects - usual_objects) * OBJECT_BYTES;
     let step_bytes = json.len() / 2 + 2 * object_bytes;
 
-    let mut memory =
-        Promise::of_small_objects(User::Dumps, json.len() + object_bytes).map_err(does_not_fit)?;
+    let mut memory = MemoryReservation::of_small_objects(User::Dumps, json.len() + object_bytes)
+        .map_err(does_not_fit)?;
     let dump = Dump::parse(&json).map_err(LoadError::from)?;
     drop(json);
 
