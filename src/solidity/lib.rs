@@ -11,7 +11,7 @@
 //! gaps        what a report does not know           scope        the sources of a report
 //! check       a failed check → its values           storage      a slot → its variables
 //! types       a name → its declaration and type     call_stack   path → running functions
-//! call_tree   instructions → calls and writes       inquiry      a stack trace → its values and causes
+//! call_tree   instructions → calls and writes       inquiry      a stack trace → values and causes
 //! ```
 //!
 //! *Invariants.* If the artifacts are ambiguous, a stack trace omits the line, function or cause; it never guesses. The

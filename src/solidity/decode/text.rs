@@ -325,8 +325,8 @@ impl<'a> Narrative<'a> {
             .then(|| format!("\"{symbol}\"@"))
     }
 
-    /// Names a call of a code that has no artifact: `"WETH"@0xC02aaA39…3C756Cc2.transfer`, with the
-    /// whole address.
+    /// Names a call of a code that has no artifact: `"WETH"@0xC02aaA39…3C756Cc2.transfer`, with
+    /// the whole address.
     pub(crate) fn frame_label(&self, address: Address, input: &[u8]) -> String {
         let symbol = self.claimed_name(address).unwrap_or_default();
         match self.decoder.call(address, input, None) {
