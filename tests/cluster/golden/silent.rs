@@ -1,6 +1,7 @@
 //! Tests as which version a member counts while it is down.
 
-use super::*;
+use super::{rolling::funds_all_or_none, *};
+use crate::harness::CallError;
 use crate::harness::eventually;
 
 /// Starts some members, and waits until they have a leader.
