@@ -42,7 +42,9 @@ const shows = async (selector, ...texts) => {
 /** @param {string} name */
 const tab = (name) => page.getByRole('navigation', { name: 'Contract' }).getByRole('link', { name }).click();
 /** @type {(selector: string, property: string) => Promise<string>} */
-const styleOf = (selector, property) => page.locator(selector).first().evaluate((element, name) => getComputedStyle(element)[name], property);
+const styleOf = (selector, property) =>
+  // An element that a redraw has replaced has no style, so it is found and read in one step.
+  page.evaluate(([query, name]) => getComputedStyle(document.querySelector(query))[name], [selector, property]);
 
 async function coveredPath() {
   const { files } = await rpc(savings.url, 'cluster_coverage');
@@ -51,6 +53,8 @@ async function coveredPath() {
 
 test('Solidity has colours in excerpts, sources and coverage, where what ran is green', async () => {
   for (const path of [`tx/${savings.hashes.refused}`, `address/${savings.at.Vault}/code`, await coveredPath()]) {
+    // The listing of the previous path would stay until the next one has loaded.
+    await page.goto('about:blank');
     await open(path);
     await shows('.listing .keyword', /^return$/);
     await shows('.listing .comment', '// needs an "allowance"');
