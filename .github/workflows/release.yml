@@ -3,6 +3,8 @@
 #
 # A run by hand is a rehearsal: it builds and tries everything, keeps the packages as artifacts, and publishes nothing.
 #
+# The binaries are built with the current stable Rust, for its fixes. ci.yml tests the oldest one.
+#
 # npm and PyPI trust this workflow, so no token is kept. That trust is set up by hand: for the first two releases,
 # follow "Releasing" in docs/development.md.
 name: release
@@ -25,8 +27,8 @@ jobs:
         run: grep -qxF "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml || { echo "Cargo.toml has another version than the tag"; exit 1; }
       - name: Build the node for browser tabs, which all binaries contain
         run: |
-          rustup toolchain install 1.95 --profile minimal --target wasm32-unknown-unknown
-          rustup default 1.95
+          rustup toolchain install stable --profile minimal --target wasm32-unknown-unknown
+          rustup default stable
           built=$(scripts/browser.sh --build-tab)
           cp -r "$built" tab-web
       - uses: actions/upload-artifact@v6
@@ -38,7 +40,7 @@ jobs:
     runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v6
-      - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+      - run: rustup toolchain install stable --profile minimal && rustup default stable
       - uses: taiki-e/install-action@v2
         with:
           tool: cargo-deny@0.19.0
@@ -70,11 +72,13 @@ jobs:
       - uses: actions/setup-node@v6
         with:
           node-version: 24
-      - run: rustup toolchain install 1.95 --profile minimal --component llvm-tools && rustup default 1.95
+      - run: rustup toolchain install stable --profile minimal --component llvm-tools && rustup default stable
       - name: Build and try the binaries
         run: scripts/package.sh binaries packages
         env:
           PRALINE_EMBED_TAB: tab-web
+          # On Windows, the training cannot stop a node so that it writes its profile.
+          PRALINE_PGO: ${{ runner.os == 'Windows' && 'off' || 'required' }}
       - uses: actions/upload-artifact@v6
         with:
           name: ${{ matrix.system }}
@@ -218,7 +222,7 @@ jobs:
       - uses: actions/setup-node@v6
         with:
           node-version: 24
-      - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+      - run: rustup toolchain install stable --profile minimal && rustup default stable
       - run: scripts/site.sh site
       - uses: actions/upload-pages-artifact@v5
         with:

@@ -13,7 +13,7 @@
 #
 # Three nodes in three containers: compose.yaml.
 
-FROM rust:1.95-slim-bookworm AS build
+FROM rust:1-slim-bookworm AS build
 # The C libraries of the EVM (secp256k1, blst, c-kzg) are compiled from their sources. Any version of these tools works.
 # hadolint ignore=DL3008
 RUN apt-get update \
