@@ -12,6 +12,7 @@
 #   weekly   with --weekly, and as a job of the weekly workflow
 #   soak     only as a job of the weekly workflow, because it takes very long or needs the internet
 #   named    only if it is named, or another step needs it
+# With --release, all tiers but `preview` and `named` run.
 #
 # PHASE says what runs beside it. Within a phase, steps start in the order of this table.
 #   build    uses cargo's build directory, while the steps of `install` run in a second lane
@@ -37,6 +38,7 @@ peers="$projects peers-install"
 step tab-release             weekly  build           1000 '+rust tabs npm'                  embed_release_tab
 step build                   named   build            900 '+rust'                           cargo test --locked --workspace --no-run
 step old                     named   build              1 '+rust'                           build_last_release
+step all-old                 named   build              5 '+rust'                           build_all_releases
 step check                   second  build            180 '+rust +clippy'                   as_one_test scripts/check.sh --lints
 step js-tracer               weekly  build            160 '+rust'                           as_one_test scripts/check.sh --js-tracer
 
@@ -51,6 +53,7 @@ step projects-install        named   install           10 ''                    
 step mocked-install          named   install            1 'projects-install'                node tests/projects/install.mjs mocked
 step peers-install           named   install            1 ''                                install_peers
 step lints                   second  install           30 '+python'                         run_lints
+step licences                second  install            5 '+rust'                           as_one_test scripts/deny.sh
 step site                    weekly  install           60 ''                                as_one_test scripts/site.sh
 step proxy                   named   install            1 ''                                install_proxies
 step promtool                named   install            1 ''                                install_tool promtool prometheus
@@ -61,6 +64,7 @@ step kills                   preview alone             60 "$clients +rust"      
 step seeds                   preview alone             30 'build +rust'                     test_first_seeds
 step rust                    second  alone           1350 "$clients proxy +rust"            test_rust
 step upgrade                 second  alone             20 'build old +rust'                 test_upgrade
+step all-upgrades            weekly  alone            400 'build all-old +rust'             test_all_upgrades
 step page                    long    alone            290 "$projects browser proxy ~chromium retry" node tests/clients/page/run.mjs
 step tabs                    second  alone            170 "$clients tab browser ~chromium retry" test_tabs
 step gateway                 second  alone            240 "$projects pip proxy ~go"         test_gateway
@@ -158,6 +162,11 @@ build_tab() { is_selected tab-release || PRALINE_TAB_PROFILE=tab-dev scripts/bro
 
 build_last_release() { [[ -n "${PRALINE_OLD:-}" ]] || scripts/old.sh --last >"$log/old"; }
 
+# scripts/old.sh skips the releases whose commits a shallow clone lacks, which is a failure here.
+build_all_releases() {
+    PRALINE_SKIPS="$log/all-old.skips" scripts/old.sh >"$log/all-old" && [[ ! -s $log/all-old.skips ]]
+}
+
 # PRALINE_PACKAGES names a directory that scripts/package.sh has filled, to take instead of a build.
 test_packages() {
     [[ -n ${PRALINE_PACKAGES:-} ]] || PRALINE_PGO=required scripts/package.sh "$log/packages" || return
@@ -209,6 +218,8 @@ test_rust() {
 }
 
 test_upgrade() { PRALINE_OLD="${PRALINE_OLD:-$(cat "$log/old")}" rust_tests -- upgraded; }
+
+test_all_upgrades() { PRALINE_OLD=$(cat "$log/all-old") test_upgrade; }
 
 # The tests that are left out bound a time, expect a particular leader, or run under job control,
 # which takes a pause for Ctrl-Z.
@@ -322,18 +333,24 @@ test_endurance() {
     # Only the nodes need an optimized build, and PRALINE_TEST_PROGRAM may name one.
     local profile=release
     [[ -z ${PRALINE_TEST_PROGRAM:-} ]] || profile='test'
-    PRALINE_LOAD_SECONDS=1800 cargo test --locked --profile $profile --test cluster -- --ignored --test-threads 1 \
+    local -x PRALINE_LOAD_SECONDS=${PRALINE_LOAD_SECONDS:-1800}
+    cargo test --locked --profile $profile --test cluster -- --ignored --test-threads 1 \
         endurance fifty_leaders away_for_ten a_thousand_reverts
 }
 
 # Each run of the workflow has other seeds. Those from 1,000,000 have named chains.
 test_new_seeds() {
-    local plain=$((${GITHUB_RUN_NUMBER:-1} * 5000)) named=$((1000000 + ${GITHUB_RUN_NUMBER:-1} * 1000))
+    local run=${GITHUB_RUN_NUMBER:-1}
+    local count=${PRALINE_NEW_SEEDS:-5000}
+    local plain=$((run * 5000))
+    local named=$((1000000 + run * 1000))
     if [[ -n ${PRALINE_TEST_PROGRAM:-} ]]; then
-        "$PRALINE_TEST_PROGRAM" sim --seed $plain --count 5000 && "$PRALINE_TEST_PROGRAM" sim --seed $named --count 1000
+        "$PRALINE_TEST_PROGRAM" sim --seed $plain --count "$count" &&
+            "$PRALINE_TEST_PROGRAM" sim --seed $named --count $((count / 5))
         return
     fi
-    PRALINE_SIM_SEEDS=$plain-$((plain + 5000)),$named-$((named + 1000)) cargo test --locked --release -p simulator --test seeds
+    PRALINE_SIM_SEEDS=$plain-$((plain + count)),$named-$((named + count / 5)) \
+        cargo test --locked --release -p simulator --test seeds
 }
 
 test_many_chains() { PRALINE_MANY_CHAINS=1 cargo test --locked --test cluster chains::durability; }

@@ -2,10 +2,11 @@
 # Runs the tests. scripts/steps.sh has the table of their steps.
 #
 #   scripts/test.sh                 the short first tier: unit tests, clusters with kills, some simulator seeds, client libraries
-#   scripts/test.sh --all           also the other Rust tests, the lints, the page, tabs, projects, Go, Java, the packages and the upgrade
+#   scripts/test.sh --all           also the other Rust tests, lints, licences, the page, tabs, projects, Go, Java, the packages and the upgrade
 #   scripts/test.sh --rest          only the steps that --all adds
 #   scripts/test.sh STEP…           these steps, after the builds and installs that they need
 #   scripts/test.sh --only STEP…    these steps alone, with whatever is built and installed; PRALINE names another binary
+#   scripts/test.sh --release       every step that a release needs and that has not passed at this commit yet
 #
 #   --turns     lets the commit's hash choose among the tier `turns`, the simulator's seeds and a
 #               sample of its sweeps; PRALINE_COMMIT names another hash
@@ -15,6 +16,13 @@
 #   --list      prints the selected steps instead of running them
 #   --jobs      prints the jobs of the weekly workflow, as JSON
 #
+# With --release, the exit code is 1 until all steps have passed. These arguments go with it:
+#
+#   STEP…                runs only these steps, even if they have passed
+#   --since=COMMIT       also accepts the steps that passed at this earlier commit, or after it
+#   --without=STEP,…     leaves these steps for a later run
+#   --status             prints the commit at which each step passed, and runs nothing
+#
 # Needs Rust, a C compiler, Perl, Node 20.19 with npm, and Python 3.10 with venv, and checks that first. With cargo-nextest the Rust
 # tests take less time. Packages and tools go to ignored directories. Only root and CI install a missing Chromium; CHROMIUM names one.
 # Servers use free ports and temporary directories. The last line has the numbers of
@@ -22,6 +30,9 @@
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
 source scripts/tools.sh
+source scripts/release_record.sh
+
+refuse() { echo "$1" >&2 && exit 2; }
 
 # The steps whose turn it is take about this many seconds together.
 turn_seconds=300
@@ -133,7 +144,7 @@ as_one_test() { "$@" && echo "$step 1 0 0" >>"$PRALINE_COUNTS"; }
 # Runs a step, and once more if it fails, unless a failed test has "(safety)" in its name. Only the last attempt is counted.
 with_retry() {
     local attempt code
-    local -x PRALINE_COUNTS="$log/$1.counts" PRALINE_SKIPS="$log/$1.skips"
+    local -x PRALINE_SKIPS="$log/$1.skips"
     for attempt in 1 2; do
         : >"$PRALINE_COUNTS"
         : >"$PRALINE_SKIPS"
@@ -143,7 +154,6 @@ with_retry() {
         echo "=== $1 has failed, and runs once more"
     done
     [[ $code != 0 || $attempt == 1 ]] || { echo "FLAKY $1" && failed_tests "$log/$1.1"; } >>"$log/flaky"
-    cat "$PRALINE_COUNTS" >>"$counts"
     cat "$PRALINE_SKIPS" >>"$log/skips"
     return $code
 }
@@ -180,12 +190,12 @@ count_rust_tests() {
     # cargo's lines of failed tests, with an indent.
     awk -v name="$step" -v skipped="$skipped" '/^test result: |^ +Summary / { for (i = 2; i <= NF; i++) {
             if ($i ~ /^passed/) passed += $(i - 1); if ($i ~ /^(failed|timed)/) failed += $(i - 1) } }
-         END { print name, passed - skipped, failed + 0, skipped }' "$output" >>"$counts"
+         END { print name, passed - skipped, failed + 0, skipped }' "$output" >>"$PRALINE_COUNTS"
     return $code
 }
 
-# CI must not lose tests unnoticed, so a missing tool is a failure there.
-may_skip() { [[ -z ${CI:-} ]]; }
+# CI and releases must not lose tests unnoticed, so a missing tool is a failure there.
+may_skip() { [[ -z ${CI:-}$release ]]; }
 
 # Returns whether the list of words $1 has the word $2.
 has() { [[ " $1 " == *" $2 "* ]]; }
@@ -195,6 +205,7 @@ is_selected() { has "$selected" "$1"; }
 # Runs the selected steps of a group, and records the result and the time of each.
 in_order() {
     local step start result runner
+    local -x PRALINE_COUNTS # a line for each runner: NAME PASSED FAILED SKIPPED
     for step in $1; do
         is_selected "$step" || continue
         if has "$in_turn" "$step" && ! has_time_for "$step"; then
@@ -203,11 +214,18 @@ in_order() {
             continue
         fi
         echo "=== $step (after $SECONDS s)" | tee "$log/$step.started"
+        [[ -z $release ]] || forget_pass "$step"
+        PRALINE_COUNTS="$log/$step.counts"
+        : >"$PRALINE_COUNTS"
+
         start=$SECONDS result=ok runner=perform
         ! has "$(cell needs "$step")" retry || runner=with_retry
         $runner "$step" || result=FAILED
+
+        cat "$PRALINE_COUNTS" >>"$counts"
         echo "$result $((SECONDS - start))" >"$log/$step.result"
         echo "=== $step: $result in $((SECONDS - start)) s"
+        [[ -z $release ]] || record_passes
     done
 }
 
@@ -240,7 +258,13 @@ print_jobs() {
     echo "[${jobs#,}]"
 }
 
-named='' tiers='' added='' only='' list='' sampling=''
+require_known() {
+    if [[ $1 == *' '* ]] || ! has "$known" "$1"; then
+        refuse "unknown step or flag \`$1\`; the steps are:$known"
+    fi
+}
+
+named='' tiers='' added='' only='' list='' sampling='' release='' since='' without='' status=''
 for argument; do
     case $argument in
     --all) tiers+=' first second long turns' ;;
@@ -250,25 +274,37 @@ for argument; do
     --anvil) added+=" clients-on-anvil" ;;
     --only) only=1 ;;
     --list) list=1 ;;
+    --release) release=1 ;;
+    --since=?*) since=${argument#*=} ;;
+    --without=?*) without+=" $(tr , ' ' <<<"${argument#*=}")" ;;
+    --status) status=1 ;;
     --jobs) print_jobs && exit ;;
     -h | --help) exec sed -n '2,/^set/s/^# \{0,1\}//p' scripts/test.sh ;;
-    *)
-        if [[ $argument == *' '* ]] || ! has "$known" "$argument"; then
-            echo "unknown step or flag \`$argument\`; the steps are:$known" >&2
-            exit 2
-        fi
-        named+=" $argument"
-        ;;
+    *) require_known "$argument" && named+=" $argument" ;;
     esac
 done
-[[ -n $named$tiers ]] || tiers='preview first'
+for step in $without; do require_known "$step"; done
+
+if [[ -n $release ]]; then
+    [[ -z $tiers$added$only$sampling ]] || refuse '--release chooses the steps itself; see --help'
+    begin_release "$since"
+    for step in ${named:-$(missing_steps)}; do has "$without" "$step" || added+=" $step"; done
+    named=''
+    if [[ -n $status || -z $added$list ]]; then
+        report_release
+        exit
+    fi
+elif [[ -n $since$without$status ]]; then
+    refuse '--since, --without and --status need --release'
+elif [[ -z $named$tiers ]]; then
+    tiers='preview first'
+fi
 
 in_turn='' choices=''
 if [[ -n $sampling ]]; then
     commit=${PRALINE_COMMIT:-$(git rev-parse HEAD 2>/dev/null)}
     if [[ ! $commit =~ ^[0-9a-f]{7,}$ ]]; then
-        echo "$sampling needs a commit: run it in a clone, or set PRALINE_COMMIT to at least 7 hex digits" >&2
-        exit 2
+        refuse "$sampling needs a commit: run it in a clone, or set PRALINE_COMMIT to at least 7 hex digits"
     fi
     drawn=$((16#${commit:0:7}))
     # The first 20 seeds stay the same. Seeds from 1,000,000 have named chains.
@@ -287,7 +323,7 @@ if [[ -n $sampling ]]; then
         for step in $(steps_with tier turns); do has "$named $in_turn" "$step" || choices+=" $step"; done
     fi
     echo "$choices" >&2
-elif has "$tiers" second; then
+elif [[ -n $release ]] || has "$tiers" second; then
     export PRALINE_SIM_SEEDS=${PRALINE_SIM_SEEDS:-0-300} PRALINE_SIM_SAMPLE=${PRALINE_SIM_SAMPLE:-all}
 fi
 selected="$named $(steps_with tier "$tiers") $in_turn $added"
@@ -312,8 +348,8 @@ target=$(cd "${CARGO_TARGET_DIR:-target}" && pwd)
 log=$(mktemp -d)
 second_lane=
 trap '[[ -z $second_lane ]] || kill -- "-$second_lane" 2>/dev/null; rm -rf "$log"' EXIT
-counts="$log/counts"                                       # a line for each runner: NAME PASSED FAILED SKIPPED
-export PRALINE_COUNTS="$counts" PRALINE_SKIPS="$log/skips" # a line for each test that cannot run: NAME: REASON
+counts="$log/counts"
+export PRALINE_SKIPS="$log/skips" # a line for each test that cannot run: NAME: REASON
 touch "$counts" "$PRALINE_SKIPS" "$log/old"
 
 shared=()
@@ -377,3 +413,5 @@ echo "=== passed, failed, skipped"
 column -t "$counts" 2>/dev/null || cat "$counts"
 awk '{ passed += $2; failed += $3; skipped += $4 }
      END { printf "%d passed, %d failed, %d skipped\n", passed, failed, skipped; exit failed > 0 }' "$counts"
+code=$?
+[[ -z $release ]] || { echo && report_release; } && [[ $code -eq 0 ]]

@@ -71,6 +71,15 @@ test('every step that tests Praline runs in CI or in the weekly workflow', () =>
   assert.deepEqual(uncovered, ['clients-on-anvil']);
 });
 
+test('a release needs every step that tests Praline', () => {
+  const [, tiers] = /^release_tiers='(.*)'/m.exec(
+    readFileSync(new URL('scripts/release_record.sh', root), 'utf8'),
+  );
+  const covered = lines(run('scripts/test.sh', ['--list', ...stepsOf(...tiers.split(' '))]));
+  const uncovered = rows.map(({ name }) => name).filter((name) => !covered.includes(name));
+  assert.deepEqual(uncovered, [...stepsOf('preview'), 'clients-on-anvil']);
+});
+
 test('a step that is named runs even if it is not its turn', () => {
   const selected = lines(run('scripts/test.sh', ['--all', '--short', 'month', '--list']));
   assert.deepEqual(
