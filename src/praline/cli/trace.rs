@@ -26,23 +26,28 @@ pub(super) fn run(flags: &TraceFlags, printer: &Printer) -> Result<(), CliError>
                 Some(failure) => failure,
                 None => ask("debug_stackTrace").await?,
             };
-            printer.text(format!(
-                "\n{}",
-                failure["text"].as_str().unwrap_or_default()
-            ));
-            let branches = ["enclosedBy", "decidedBy"].map(|key| failure[key].as_array());
-            let checks = [&failure["check"]]
-                .into_iter()
-                .chain(branches.into_iter().flatten().flatten());
-            for text in checks.filter_map(|check| check["text"].as_str()) {
-                printer.text(text);
-            }
+            printer.text(format!("\n{}", explanation_of(&failure)));
             if let Some(hint) = failure["hint"].as_str() {
                 printer.text(hint);
             }
         }
         Ok::<_, RequestError>(())
     })
+}
+
+/// Returns the text of a stack trace with its checks and inner causes.
+fn explanation_of(failure: &Value) -> String {
+    if let Some(explanation) = failure["explanation"].as_str() {
+        return explanation.to_owned();
+    }
+
+    // A failure without inner causes has only the parts.
+    let branches = ["enclosedBy", "decidedBy"].map(|key| failure[key].as_array());
+    let parts = [failure, &failure["check"]]
+        .into_iter()
+        .chain(branches.into_iter().flatten().flatten());
+    let texts: Vec<_> = parts.filter_map(|part| part["text"].as_str()).collect();
+    texts.join("\n")
 }
 
 /// Returns the columns of the terminal. In a pipe, each row stays on one line.

@@ -2,12 +2,15 @@
 // whatever happens to the chain meanwhile.
 
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { test } from 'node:test';
+import { promisify } from 'node:util';
 import { gunzipSync } from 'node:zlib';
 import { id, toBeHex } from 'ethers';
 import { explanations } from '../../../src/npm/lib/explanations.cjs';
+import { praline } from '../../clients/lib/serve.mjs';
 import { clientOf, startNode, temporary } from '../node.mjs';
 import { deployCoop } from './why/coop.mjs';
 
@@ -141,4 +144,19 @@ test('a transaction that has caught a failure lists it only on demand', async (t
     [kind, causedBy, alsoFailed[0].frames],
     ['failedItems', [], [{ address: inner }]],
   );
+});
+
+test('`praline trace` prints the failure behind a failure', async (t) => {
+  const { call, url } = await serveOne(t);
+  const [from] = await call('eth_accounts');
+  const [outer, inner] = ['a', 'b'].map((digit) => `0x${digit.repeat(40)}`);
+  await call('anvil_setCode', inner, '0x60015ffd');
+  // This calls the inner contract, and reverts with other data if that call has failed.
+  await call('anvil_setCode', outer, `0x5f5f5f5f5f73${inner.slice(2)}5af160235760025ffd5b`);
+  const hash = await call('eth_sendTransaction', { from, to: outer, gas: '0x20000' });
+
+  const { explanation } = await call('debug_stackTrace', hash);
+  assert.match(explanation, /caused by/);
+  const { stdout } = await promisify(execFile)(praline, ['trace', hash, '--url', url]);
+  assert.ok(stdout.endsWith(`\n${explanation}\n`), stdout);
 });
