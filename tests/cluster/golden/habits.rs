@@ -115,7 +115,13 @@ async fn time_goes_back_once_all_members_are_upgraded() {
             cluster.nodes[node].until_it_votes().await;
             cluster.lead(node).await;
             assert_eq!(goes_back(&cluster.nodes[node]).await, node == 2);
-            cluster.agree().await;
+
+            // Later versions report more fields of a block, so only its hash must be the same.
+            let head = cluster.nodes[node].head().await;
+            for member in &cluster.nodes {
+                assert_eq!(member.head().await["hash"], head["hash"], "{}", member.name);
+            }
         }
+        cluster.agree().await;
     }
 }
