@@ -74,12 +74,14 @@ impl Contents {
 
         let zeros = format!("0x{}", "00".repeat(2 << 20));
         let loggers = [(LOGGER, "0x"); 4];
+        // The large write comes first. While the members still hold the memory of the other
+        // transactions, it could be refused.
         for (to, data) in [
+            (DEV[1], zeros.as_str()),
             (LOOP, "0x"),
             (WRITER, "0x"),
             (DIVER, "0x"),
             (TALKER, "0x"),
-            (DEV[1], &zeros),
         ]
         .into_iter()
         .chain(loggers)
