@@ -20,7 +20,8 @@ begin_release() {
         refuse "--since needs this commit or one of its ancestors, and \`$1\` is neither"
     fi
     if [[ -n $(git status --porcelain) ]]; then
-        refuse '--release checks a commit, so commit or stash your changes first'
+        git status --short >&2
+        refuse '--release checks a commit, so commit or stash these changes first'
     fi
 }
 

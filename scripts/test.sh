@@ -277,16 +277,21 @@ for argument; do
     --release) release=1 ;;
     --since=?*) since=${argument#*=} ;;
     --without=?*) without+=" $(tr , ' ' <<<"${argument#*=}")" ;;
+    --since | --since= | --without | --without=) refuse "write the value as in ${argument%=}=VALUE" ;;
     --status) status=1 ;;
     --jobs) print_jobs && exit ;;
     -h | --help) exec sed -n '2,/^set/s/^# \{0,1\}//p' scripts/test.sh ;;
     *) require_known "$argument" && named+=" $argument" ;;
     esac
 done
-for step in $without; do require_known "$step"; done
+for step in $without; do
+    require_known "$step"
+    if has "$named" "$step"; then refuse "\`$step\` is both named and left out"; fi
+done
 
 if [[ -n $release ]]; then
     [[ -z $tiers$added$only$sampling ]] || refuse '--release chooses the steps itself; see --help'
+    [[ -z $status || -z $named ]] || refuse '--status runs nothing, so it takes no steps'
     begin_release "$since"
     for step in ${named:-$(missing_steps)}; do has "$without" "$step" || added+=" $step"; done
     named=''

@@ -174,7 +174,7 @@ test('files that differ from the commit are not taken for it', (t) => {
   write('new-file', '');
   const refused = release();
   assert.deepEqual([refused.status, refused.ran], [2, []]);
-  assert.match(refused.stderr, /commit or stash/);
+  assert.match(refused.stderr, /new-file\n.*commit or stash/);
 
   remove('new-file');
   write('target/late.does', 'echo edited >>.gitignore');
@@ -189,8 +189,11 @@ test('arguments that would weaken or confuse a release are refused', (t) => {
     ['--all'],
     ['--without=lat'],
     ['--since=x'],
+    ['--without=late', 'late'],
+    ['--status', 'late'],
   ]) {
     const refused = release(args);
     assert.deepEqual([refused.status, refused.ran], [2, []], args.join(' '));
   }
+  assert.match(release(['--since', 'HEAD']).stderr, /--since=VALUE/);
 });
