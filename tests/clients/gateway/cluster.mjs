@@ -1,6 +1,7 @@
 // Three processes behind a gateway, the faults of one of them, and a plain client for sockets.
 
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -90,6 +91,8 @@ export class Cluster {
     let repair = () => this.restart(index);
     if (fault === 'freeze') {
       child.kill('SIGSTOP');
+      // On a busy machine, the other threads run on until one of them has handled the signal.
+      await until(() => execFileSync('ps', ['-o', 'stat=', '-p', `${child.pid}`]).includes('T'));
       repair = () => child.kill('SIGCONT');
     } else if (fault === 'cut' || fault === 'cut from the gateway') {
       const toPeers = [...this.peerLinks[index], ...this.peerLinks.map((links) => links[index])];
