@@ -114,16 +114,17 @@ impl Peers {
             .collect()
     }
 
-    /// Returns whether another member is lost. The last pulses may predate a crash, so this asks
-    /// all members again, and waits for at most one election timeout.
+    /// Returns whether another member is lost. The last pulses may predate a crash or a recovery,
+    /// so this asks all connected members again, and waits for at most one election timeout.
     #[doc(hidden)]
     pub async fn is_any_lost(&self) -> bool {
+        let log = &self.members.log;
         let peers = self.all();
-        if peers.iter().any(|peer| !peer.responds) {
+        if peers.iter().any(|peer| !log.reachable(peer.id)) {
             return true;
         }
 
-        let limit = self.members.log.election_timeout();
+        let limit = log.election_timeout();
         let asked = peers
             .iter()
             .map(|peer| self.contact.answers(peer.id, limit));

@@ -97,12 +97,19 @@ test('a signed send that is repeated at once after a failure gets its hash', asy
       gasPrice: 1e10,
     });
     const sendAt = (index) => rpc(cluster.members[index], 'eth_sendRawTransaction', [signed]);
+    // A restarted member is ready once it reaches the leader, and node2 may connect to it later.
+    await until(async () => {
+      const { members } = await rpc(cluster.members[1], 'cluster_status');
+      return members.every(({ reachable }) => reachable);
+    });
     await rpc(cluster.members[1], 'cluster_transferLeader', [`node${1 + (nonce % 3)}`]);
     const hash = await sendAt(0);
     await assert.rejects(sendAt(1), /nonce too low/);
 
-    // The repeat does not wait for the end of the process.
-    const striking = cluster.strike(nonce % 2 ? 'freeze' : 'kill', 0);
+    // The repeat does not wait for the end of a killed process.
+    const fault = nonce % 2 ? 'freeze' : 'kill';
+    const striking = cluster.strike(fault, 0);
+    if (fault === 'freeze') await striking;
     assert.equal(await sendAt(1), hash);
     const repair = await striking;
     await repair();
