@@ -87,9 +87,7 @@ async fn after_a_suite_nothing_needs_the_network() {
     }
     let added = cluster.add("node4", 0).await;
     cluster.nodes[added].restart().await;
-    cluster.nodes[0]
-        .call_until_leader("cluster_transferLeader", json!(["node3"]))
-        .await;
+    cluster.lead(2).await;
     for node in &cluster.nodes {
         let mut chain = Chain::at(node.rpc.port()).await;
         assert_eq!(seen(&mut chain).await, wanted, "{}", node.name);
