@@ -78,8 +78,9 @@ async fn upgrade_node_by_node(old: &[String]) {
     }
 }
 
-/// Funds two accounts through an upgraded node, of which the second one overflows. Returns whether the first one stays
-/// as it was on all nodes. That needs an extension, which no version before 0.3.0 can read.
+/// Funds two accounts through an upgraded node, of which the second one overflows. Returns whether
+/// the first one stays as it was on all nodes. That needs an extension, which no version before
+/// 0.3.0 can read.
 pub(super) async fn funds_all_or_none(cluster: &Cluster, through: &Node) -> bool {
     let (first, second) = (LOADED, "0x000000000000000000000000000000000000f011");
     let both = json!([first, second]);
@@ -101,8 +102,8 @@ pub(super) async fn funds_all_or_none(cluster: &Cluster, through: &Node) -> bool
     balance == 5
 }
 
-/// Sends payments of one wei to any available node until it is stopped. Returns the numbers of acknowledged payments
-/// and of those with an unknown outcome.
+/// Sends payments of one wei to any available node until it is stopped. Returns the numbers of
+/// acknowledged payments and of those with an unknown outcome.
 async fn pay_until(stop: Arc<AtomicBool>, nodes: Vec<SocketAddr>, from: Value) -> (u128, u128) {
     let (mut paid, mut perhaps) = (0, 0);
     let mut nodes = nodes.into_iter().cycle();
@@ -199,8 +200,8 @@ async fn upgrade_under_load(old: &[String]) {
             }
             break;
         }
-        // These are handovers between the versions, in both directions. A leader of 0.4.0 overlooks its queued
-        // writes, so one clean round is enough.
+        // These are handovers between the versions, in both directions. A leader of 0.4.0
+        // overlooks its queued writes, so one clean round is enough.
         let round = async || {
             hands_over(&cluster, node).await
                 && hands_over(&cluster, 2).await
