@@ -114,6 +114,7 @@ impl Context {
                 && host.uptime() >= end
             {
                 heights.settle(&chain);
+                return Ok(chain);
             }
             if !self.is_amid_reset(&chain) {
                 return Ok(chain);

@@ -132,8 +132,11 @@ test('no read sees the number fall during a reset, after a revert or to a fork',
       let isDone = false;
       const reset = call('anvil_reset', options).finally(() => (isDone = true));
       const read = async (node) => {
-        do assert.ok((await numberAt(node)) >= before);
-        while (!isDone);
+        do {
+          const number = await numberAt(node);
+          const place = `${JSON.stringify(options)}, round ${round}`;
+          assert.ok(number >= before, `${place}: ${number} follows ${before}`);
+        } while (!isDone);
       };
       await Promise.all([reset, ...all.map(read)]);
     }

@@ -27,8 +27,9 @@ pub(crate) struct Highest(BTreeMap<Network, u64>);
 #[derive(Debug, Default)]
 pub(super) struct Heights {
     highest: Mutex<Highest>,
-    /// The last reset of the newest chain for whose blocks no read has to wait any more.
-    settled_reset: AtomicU64,
+    /// The version from which the chain has its height again after the last reset. The members of
+    /// one process share it, so it must also tell a member that is behind the others to wait.
+    settled_version: AtomicU64,
     /// The files in which they outlast the process, if there are any.
     store: Option<Mutex<Store>>,
 }
@@ -93,7 +94,7 @@ impl Heights {
         store.file(None)?;
         Ok(Self {
             highest: Mutex::new(highest),
-            settled_reset: AtomicU64::default(),
+            settled_version: AtomicU64::default(),
             store: Some(Mutex::new(store)),
         })
     }
@@ -117,14 +118,16 @@ impl Heights {
 
     /// Returns whether a chain has been reset, and has not reached the highest block since.
     pub(super) fn is_amid_reset(&self, chain: &Chain) -> bool {
-        chain.startup().last_reset > self.settled_reset.load(Relaxed)
-            && self.highest.lock().for_chain(chain) > Some(chain.head().header.number)
+        let settled = self.settled_version.load(Relaxed);
+        let is_unsettled = chain.startup().last_reset > settled || chain.version() < settled;
+        is_unsettled && self.highest.lock().for_chain(chain) > Some(chain.head().header.number)
     }
 
-    /// Lets reads see a chain at any height, until its next reset.
+    /// Lets reads see a chain at any height, from this version until its next reset.
     pub(super) fn settle(&self, chain: &Chain) {
-        self.settled_reset
-            .fetch_max(chain.startup().last_reset, Relaxed);
+        if chain.startup().last_reset > self.settled_version.load(Relaxed) {
+            self.settled_version.fetch_max(chain.version(), Relaxed);
+        }
     }
 }
 
@@ -169,6 +172,30 @@ mod tests {
     #![allow(clippy::unwrap_used)]
 
     use super::*;
+    use praline_chain::{
+        command::Cheat,
+        spec::Hardfork,
+        testing::{TestNode, spec},
+    };
+
+    #[test]
+    fn a_member_stays_amid_a_reset_that_another_one_has_finished() {
+        let heights = Heights::default();
+        let mut leader = TestNode::new(spec(Hardfork::LATEST));
+        let mine_and_note = |node: &mut TestNode| {
+            node.mine(&[]);
+            heights.note_head(&node.chain);
+            node.chain.clone()
+        };
+        mine_and_note(&mut leader);
+        mine_and_note(&mut leader);
+
+        leader.cheat(Cheat::Reset);
+        let [below, level, above] = [(); 3].map(|()| mine_and_note(&mut leader));
+        assert!(heights.is_amid_reset(&below));
+        assert!(!heights.is_amid_reset(&level));
+        assert!(!heights.is_amid_reset(&above));
+    }
 
     #[test]
     fn hidden_nodes_share_their_file_and_the_numbers_of_all_ports() {
