@@ -10,6 +10,8 @@ import { startAlone } from './processes.mjs';
  * @property {number} rounds
  * @property {string[]} judged The files that must not grow, and `memory`.
  * @property {string[]} [flags]
+ * @property {number} [replacedBytes] What a round replaces. Pruning goes by the clock, so the file
+ *   of a fast loop grows and shrinks by turns. It must only stay below the total of these bytes.
  * @property {(node: Server) => Promise<(round: number) => Promise<unknown>>} begin Returns what each round does.
  */
 
@@ -19,6 +21,9 @@ const CONTRACT = `0x${'53'.repeat(20)}`;
 const FILLING = '0x61012c5b4281556001900380600357';
 /** The time in which a node prunes, writes its chain's file, and sweeps it. */
 const SETTLE_MS = 3000;
+/** The records of writes that a chain keeps at most. Pruning leaves them for ten minutes. */
+const RECORDS_MAX = 65_536;
+const RECORD_WRITERS = 16;
 
 const word = (/** @type {number} */ number) => number.toString(16).padStart(64, '0');
 
@@ -51,7 +56,8 @@ const LOOPS = [
   {
     name: 'codes of `anvil_setCode`, each with a block',
     rounds: 10_000,
-    judged: ['chain.redb', 'memory'],
+    judged: ['memory'],
+    replacedBytes: 3200,
     begin: async (node) => async (round) => {
       await node.call('anvil_setCode', CONTRACT, `0x00${word(round).repeat(100)}`);
       await node.call('evm_mine');
@@ -82,17 +88,38 @@ const LOOPS = [
 ];
 
 /**
- * Runs each loop on a pruned node, and returns its sizes after the first half and after the second one, in bytes. The log grows
- * and is cut by turns, so its size is the largest one in each half.
+ * Brings the records of writes to their limit, so that their growth is not taken for a leak.
+ * @param {Server} node
+ */
+async function fillRecords(node) {
+  const writer = async () => {
+    for (let sent = 0; sent < RECORDS_MAX / RECORD_WRITERS; sent += 1) {
+      await node.call('anvil_setBalance', CONTRACT, '0x1');
+    }
+  };
+  await Promise.all(Array.from({ length: RECORD_WRITERS }, writer));
+}
+
+/**
+ * Runs each loop on a pruned node, and returns pairs of sizes in bytes, usually after the first
+ * half and after the second one. The log grows and is cut by turns, so its size is the largest one
+ * in each half.
  */
 export async function loops() {
-  /** @type {{name: string, what: string, sizes: number[]}[]} */
+  /** @type {{title: string, sizes: number[], ratioMax?: number}[]} */
   const results = [];
-  for (const { name, rounds, judged, flags = [], begin } of LOOPS) {
+  for (const { name, rounds, judged, flags = [], replacedBytes, begin } of LOOPS) {
     // From Cancun on, each block adds slots to the state.
     const node = await startAlone(['--keep-history', '100', '--hardfork', 'shanghai', ...flags]);
+    if (judged.includes('chain.redb')) await fillRecords(node);
+
+    const loop = `${rounds.toLocaleString('en')} ${name}`;
     const [step, half] = [await begin(node), rounds / 2];
-    const own = judged.map((what) => ({ name: `${rounds.toLocaleString('en')} ${name}`, what, sizes: [0, 0] }));
+    const own = judged.map((what) => ({
+      title: `${what} after each half of ${loop}`,
+      what,
+      sizes: [0, 0],
+    }));
     for (const part of [0, 1]) {
       let log = 0;
       for (let round = 0; round < half; round += 1) {
@@ -102,8 +129,13 @@ export async function loops() {
       await sleep(SETTLE_MS);
       for (const { what, sizes } of own) sizes[part] = { log, memory: node.memoryBytes() }[what] ?? node.diskBytes(what);
     }
-    await node.kill();
+
     results.push(...own);
+    if (replacedBytes) {
+      const sizes = [rounds * replacedBytes, node.diskBytes('chain.redb')];
+      results.push({ title: `the size of ${loop}, and chain.redb`, sizes, ratioMax: 1 });
+    }
+    await node.kill();
   }
   return results;
 }

@@ -221,7 +221,12 @@ function judge(floors) {
 
 /** @returns {Promise<Floor[]>} */
 async function ofLoops() {
-  return (await loops()).map(({ name, what, sizes }) => [`${what} after each half of ${name}, MiB`, mib(sizes[0]), mib(sizes[1])]);
+  return (await loops()).map(({ title, sizes, ratioMax }) => [
+    `${title}, MiB`,
+    mib(sizes[0]),
+    mib(sizes[1]),
+    ratioMax,
+  ]);
 }
 
 if (values.loops) process.exit(judge(await ofLoops()).includes(false) ? 1 : 0);
