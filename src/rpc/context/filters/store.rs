@@ -347,7 +347,15 @@ impl Store {
                 && store.bytes + added > bytes_max / total.stores.max(1)
         };
 
+        // A filter that lacks only the newest block is not far behind, and the chain holds that
+        // block anyway.
+        let is_spared = |store: &Self| {
+            let events: usize = store.chains.values().map(|chain| chain.stored.len()).sum();
+            added == 0 && events == 1 && matches!(loss, Loss::Memory)
+        };
+
         while is_due(self)
+            && !is_spared(self)
             && let Some((oldest, first)) = self.oldest_event()
         {
             self.drop_filters(oldest, loss, |filter| filter.next > first);

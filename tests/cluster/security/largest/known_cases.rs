@@ -8,6 +8,8 @@ use super::{
 use crate::harness::lacks_linux;
 use futures::future::join_all;
 use serde_json::json;
+use std::time::Duration;
+use tokio::time::sleep;
 
 #[tokio::test]
 async fn large_responses_are_sent_as_far_as_they_fit() {
@@ -66,6 +68,8 @@ async fn an_abandoned_filter_gives_way_to_writes() {
     // The filter's unread blocks stay below `filter_bytes_max` at each member.
     for _ in 0..22 {
         send_to(&mut running.nodes[0], LOGGER, "0x").await;
+        // A client polls at intervals, so the node's periodic check finds one block unread.
+        sleep(Duration::from_millis(250)).await;
         let changes = running.ask("eth_getFilterChanges", json!([blocks])).await;
         assert_eq!(changes.as_array().unwrap().len(), 1);
     }
