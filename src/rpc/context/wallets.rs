@@ -20,7 +20,7 @@ use serde_json::Value;
 use std::{
     sync::{
         Arc, Once, OnceLock,
-        atomic::{AtomicBool, Ordering::Relaxed},
+        atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
     },
     time::Duration,
 };
@@ -36,6 +36,9 @@ const RESET_CHECK: Duration = Duration::from_millis(5);
 pub(crate) struct Wallets {
     memory: OnceLock<Arc<ClientMemory>>,
     heights: OnceLock<Arc<Heights>>,
+    /// The version at which a read last waited in vain. A member that is cut off stays there, and
+    /// its local reads should not all wait again.
+    stalled_version: AtomicU64,
     /// Once a client has created a filter here, an unknown one may merely have been removed.
     has_had_filter: AtomicBool,
 }
@@ -99,8 +102,12 @@ impl Context {
     /// Returns whether a chain lies between a reset and the blocks that `--keep-wallets` adds to
     /// it.
     pub(super) fn is_amid_reset(&self, chain: &Chain) -> bool {
-        let heights = self.node.wallets.heights.get();
-        heights.is_some_and(|heights| self.is_main_chain() && heights.is_amid_reset(chain))
+        let wallets = &self.node.wallets;
+        wallets.heights.get().is_some_and(|heights| {
+            self.is_main_chain()
+                && heights.is_amid_reset(chain)
+                && chain.version() != wallets.stalled_version.load(Relaxed)
+        })
     }
 
     /// Reads the chain once a reset has mined its blocks, so that no client sees the number fall.
@@ -110,11 +117,12 @@ impl Context {
         loop {
             host.sleep(RESET_CHECK).await;
             let chain = self.backend.read().await?;
-            if let Some(heights) = self.node.wallets.heights.get()
+            let wallets = &self.node.wallets;
+            if let Some(heights) = wallets.heights.get()
                 && host.uptime() >= end
             {
                 heights.settle(&chain);
-                return Ok(chain);
+                wallets.stalled_version.store(chain.version(), Relaxed);
             }
             if !self.is_amid_reset(&chain) {
                 return Ok(chain);

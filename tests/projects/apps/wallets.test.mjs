@@ -143,6 +143,19 @@ test('no read sees the number fall during a reset, after a revert or to a fork',
   }
 });
 
+test('a node that is cut off waits for a reset only once', { timeout: 60_000 }, async (t) => {
+  const flags = ['--keep-wallets', '--reads', 'local', '--allow-faults'];
+  const { call, urlOf } = await start(t, flags);
+  const third = clientOf(urlOf(2));
+  await call('anvil_mine', 50);
+  while ((await third.call('eth_blockNumber')) !== '0x32') await setTimeout(10);
+  await call('cluster_partition', [['node1', 'node2'], ['node3']], 300);
+  await call('anvil_reset');
+
+  // If each read waited for two seconds, these would exceed the test's timeout.
+  for (let read = 0; read < 40; read++) assert.equal(await third.call('eth_blockNumber'), '0x32');
+});
+
 test('concurrent resets add one block each, and no transaction comes below them', async (t) => {
   const { call, head, urlOf } = await start(t, ['--keep-wallets']);
   const [second, third] = [1, 2].map((index) => clientOf(urlOf(index)));
