@@ -5,6 +5,7 @@ use super::{Cluster, Node, quantity};
 use serde_json::{Value, json};
 use std::{
     collections::{HashMap, HashSet},
+    ops::Range,
     sync::{
         Arc,
         atomic::{AtomicBool, AtomicU64, Ordering},
@@ -20,21 +21,15 @@ use tokio::{
 /// The recipient of all payments.
 pub(crate) const SINK: &str = "0x00000000000000000000000000000000000510c4";
 
-/// The time after a kill within which it can affect writes.
-const AFTERMATH: Duration = Duration::from_secs(3);
+/// Returns the longest time within `period` in which no write was acknowledged. The period must end
+/// before the next fault begins, or that fault's pause is measured instead.
+pub(crate) fn longest_pause(acknowledged_at: &[Instant], period: &Range<Instant>) -> Duration {
+    let mut instants = vec![period.start, period.end];
+    instants.extend(acknowledged_at.iter().filter(|at| period.contains(at)));
+    instants.sort_unstable();
 
-/// Returns the longest time after a kill without an acknowledged write. `times`: those of all acknowledgements, in
-/// order.
-pub(crate) fn pause_after(times: &[Instant], kill: Instant) -> Duration {
-    let first = times.partition_point(|at| *at < kill);
-    let near = times[first..]
-        .iter()
-        .copied()
-        .take_while(|at| *at < kill + AFTERMATH);
-    let all: Vec<Instant> = std::iter::once(kill).chain(near).collect();
-    let pauses = all.windows(2).map(|pair| pair[1] - pair[0]);
-    // No write was acknowledged at all.
-    pauses.max().unwrap_or(AFTERMATH)
+    let pauses = instants.windows(2).map(|pair| pair[1] - pair[0]);
+    pauses.max().unwrap()
 }
 
 /// Senders that run until they are stopped. Every attempt has a unique value, which identifies it in the chain.

@@ -2,7 +2,7 @@
 
 use crate::harness::{
     Cluster, Options, PATIENCE,
-    load::{Load, pause_after},
+    load::{Load, longest_pause},
     quantity,
 };
 use serde_json::json;
@@ -44,6 +44,18 @@ async fn one_leader_after_the_other_is_killed_or_stopped_under_load() {
     load.finish().await.check_all(&cluster).await;
 }
 
+#[test]
+fn a_pause_is_measured_within_its_period() {
+    let origin = Instant::now();
+    let at = |millis| origin + Duration::from_millis(millis);
+    let acknowledged_at = [0, 1_010, 1_220, 1_300, 1_400, 2_900].map(at);
+    let pause_ms = |start, end| longest_pause(&acknowledged_at, &(at(start)..at(end))).as_millis();
+
+    assert_eq!(pause_ms(1_000, 1_410), 210, "other faults do not count");
+    assert_eq!(pause_ms(1_000, 2_000), 600, "a pause need not have ended");
+    assert_eq!(pause_ms(100, 1_000), 900, "no write was acknowledged");
+}
+
 /// Measures the numbers in the README: the time without an acknowledged write, and the time until a restarted node has
 /// caught up.
 #[tokio::test]
@@ -52,22 +64,24 @@ async fn fifty_leaders_are_killed_under_load() {
     const KILLS: usize = 50;
     let mut cluster = Cluster::start(&Options::for_elections()).await;
     let load = Load::start(&cluster, 8).await;
-    let (mut kills, mut returns) = (Vec::new(), Vec::new());
+    let mut outages = Vec::new();
+    let mut returns = Vec::new();
     for _ in 0..KILLS {
         load.more(100).await;
         let leader = cluster.leader().await;
-        kills.push(Instant::now());
+        let killed = Instant::now();
         cluster.nodes[leader].kill().await;
         load.more(100).await;
         let start = Instant::now();
         cluster.nodes[leader].restart().await;
         cluster.nodes[leader].head().await;
         returns.push(start.elapsed());
+        outages.push(killed..Instant::now());
     }
     let account = load.finish().await;
-    let mut pauses: Vec<Duration> = kills
+    let mut pauses: Vec<Duration> = outages
         .iter()
-        .map(|kill| pause_after(&account.times, *kill))
+        .map(|outage| longest_pause(&account.times, outage))
         .collect();
     pauses.sort_unstable();
     returns.sort_unstable();

@@ -12,13 +12,14 @@ mod audit;
 mod clients;
 mod strikes;
 
-use crate::harness::{Cluster, Options, PATIENCE, eventually_before, load::pause_after};
+use crate::harness::{Cluster, Options, PATIENCE, eventually_before, load::longest_pause};
 use audit::Audit;
 use clients::{Clients, Tally};
 use futures::FutureExt as _;
 use serde_json::{Value, json};
 use std::{
     collections::BTreeMap,
+    ops::Range,
     panic::AssertUnwindSafe,
     time::{Duration, Instant},
 };
@@ -59,8 +60,8 @@ impl Random {
 #[derive(Debug, Default)]
 struct Course {
     strikes: BTreeMap<Strike, u64>,
-    /// The times at which only the leader was killed.
-    leaders_killed: Vec<Instant>,
+    /// The periods in which only the leader was down, each from its kill until it serves again.
+    leader_outages: Vec<Range<Instant>>,
     /// Responses that differ between nodes.
     different: Vec<String>,
 }
@@ -120,11 +121,14 @@ async fn run(
         let strike = Strike::draw(&mut random);
         *course.strikes.entry(strike).or_default() += 1;
         let killed = strikes::strike(cluster, strike, &mut random).await;
-        course.leaders_killed.extend(killed);
         clients.hurry(false);
         until_whole(cluster)
             .await
             .map_err(|problem| format!("after {strike:?}: {problem}"))?;
+        if let Some(killed) = killed {
+            course.leader_outages.push(killed..Instant::now());
+        }
+
         compare(cluster, course, &mut random).await;
         if reported.elapsed() >= REPORT_INTERVAL {
             reported = Instant::now();
@@ -244,9 +248,9 @@ fn summarize(course: &Course, tally: &Tally, audit: &Audit, is_whole: bool) -> V
         .collect();
     eprintln!("{}", text.join(", "));
     let mut pauses: Vec<Duration> = course
-        .leaders_killed
+        .leader_outages
         .iter()
-        .map(|kill| pause_after(&tally.times, *kill))
+        .map(|outage| longest_pause(&tally.times, outage))
         .collect();
     pauses.sort_unstable();
     if let (Some(median), Some(longest)) = (pauses.get(pauses.len() / 2), pauses.last()) {
