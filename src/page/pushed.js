@@ -5,9 +5,17 @@ import { ownTab } from './tabs.js';
 
 /** @typedef {{ index: number, key: string, value: unknown }} Pushed */
 
+/** The time for which an entry of the log waits to share a read with later ones. */
+const READ_DELAY_MS = 100;
 /**
- * Reads the recent values after each entry of the log. Entries that arrive during a read share the
- * next one, so a burst of pushes causes few reads.
+ * The number of entries that start a read without delay. A read lists only 20 values, and the
+ * timers of a hidden tab are slow, so its console would otherwise miss most values of a loop.
+ */
+const UNREAD_ENTRIES_MAX = 10;
+
+/**
+ * Reads the recent values when the log grows. Entries share a read, because each read asks the
+ * leader and redraws the page, which slows down the writes of all tabs.
  *
  * @param {{
  *   request: (method: string) => Promise<Pushed[]>,
@@ -16,20 +24,37 @@ import { ownTab } from './tabs.js';
  */
 export function followValues(member) {
   let isReading = false;
-  let isOutdated = false;
+  let unreadEntries = 0;
   let shownIndex = 0;
+  /** @type {ReturnType<typeof setTimeout> | undefined} */
+  let timer;
 
-  async function refresh() {
-    isOutdated = true;
-    if (isReading) return;
+  function noteEntry() {
+    unreadEntries += 1;
+    planRead();
+  }
+
+  function planRead() {
+    if (isReading || unreadEntries === 0) return;
+
+    if (unreadEntries >= UNREAD_ENTRIES_MAX) {
+      read();
+    } else {
+      timer ??= setTimeout(read, READ_DELAY_MS);
+    }
+  }
+
+  async function read() {
+    clearTimeout(timer);
+    timer = undefined;
+    unreadEntries = 0;
 
     isReading = true;
-    while (isOutdated) {
-      isOutdated = false;
-      // Without a majority the read fails, and the next entry starts another one.
-      await member.request('cluster_recentValues').then(show, () => {});
-    }
+    // Without a majority the read fails, and the next entry starts another one.
+    await member.request('cluster_recentValues').then(show, () => {});
     isReading = false;
+
+    planRead();
   }
 
   /** @param {Pushed[]} values */
@@ -43,5 +68,6 @@ export function followValues(member) {
     redraw();
   }
 
-  member.follow(['entries'], refresh).then(refresh, () => {});
+  // The log may already hold values when the subscription begins.
+  member.follow(['entries'], noteEntry).then(noteEntry, () => {});
 }
