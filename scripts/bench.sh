@@ -7,6 +7,7 @@
 #   scripts/bench.sh --fork-contracts                     round trips of forks for real contracts; fails above its floors
 #   scripts/bench.sh --branches [ROUNDS]                  a vitest suite with a clean chain for each test
 #   scripts/bench.sh --coverage [ROUNDS]                  a real Hardhat suite with coverage, beside solidity-coverage
+#   scripts/bench.sh --pytest [ROUNDS]                    the CPU of a pytest suite, beside eth-tester
 #   scripts/bench.sh --costs [SCENE…]                     the default command, idle nodes, many artifacts and chains; fails above its floors
 #   scripts/bench.sh --everyday [--quick] [--rounds N] [--baseline PROGRAM] [WORKLOAD…]
 #                                                         the CPU of cheats, traces, loads, snapshots and reads, beside anvil
@@ -68,6 +69,16 @@ if [[ "${1:-}" == --coverage ]]; then
     shift
     program
     exec node benches/coverage/main.mjs "${CARGO_TARGET_DIR:-target}/coverage-suite" "$@"
+fi
+if [[ "${1:-}" == --pytest ]]; then
+    shift
+    scripts/npm_install.sh tests/clients >&2
+    program
+    environment="${CARGO_TARGET_DIR:-target}/pytest-suite"
+    python3 -m venv "$environment"
+    "$environment/bin/pip" install --quiet --disable-pip-version-check pytest==9.2.0 'web3[tester]==8.0.0'
+    PRALINE_BINARY=$(realpath "$PRALINE") PYTHONPATH="$PWD/src/python" \
+        exec "$environment/bin/python" benches/pytest/main.py "$@"
 fi
 if [[ "${1:-}" == --month ]]; then
     shift
