@@ -7,11 +7,8 @@ import { ownTab } from './tabs.js';
 
 /** The time for which an entry of the log waits to share a read with later ones. */
 const READ_DELAY_MS = 100;
-/**
- * The number of entries that start a read without delay. A read lists only 20 values, and the
- * timers of a hidden tab are slow, so its console would otherwise miss most values of a loop.
- */
-const UNREAD_ENTRIES_MAX = 10;
+/** The number of values that `cluster_recentValues` lists. */
+const VALUES_PER_READ = 20;
 
 /**
  * Reads the recent values when the log grows. Entries share a read, because each read asks the
@@ -37,7 +34,11 @@ export function followValues(member) {
   function planRead() {
     if (isReading || unreadEntries === 0) return;
 
-    if (unreadEntries >= UNREAD_ENTRIES_MAX) {
+    // The timers of a hidden tab are slow, so a loop of pushes needs an early read to miss no
+    // value. Once a burst has outrun the list, an early read would only slow the burst down.
+    const listIsFillingUp =
+      unreadEntries >= VALUES_PER_READ / 2 && unreadEntries <= VALUES_PER_READ;
+    if (listIsFillingUp) {
       read();
     } else {
       timer ??= setTimeout(read, READ_DELAY_MS);

@@ -75,3 +75,19 @@ test('a value that is pushed during a read is shown by the next read', async (co
   await node.waitOneSecond();
   assert.deepEqual(node.shown, ['first', 'second']);
 });
+
+test('a burst that outruns the list waits for the timer, and ends with its last value', async (context) => {
+  const node = await followedNode(context);
+  let answer;
+  node.answerDelay = () => new Promise((resolve) => (answer = resolve));
+
+  for (let number = 0; number < 100; number += 1) await node.push(`key ${number}`);
+  node.answerDelay = async () => {};
+  answer();
+  await settle();
+  await node.push('last');
+  assert.equal(node.reads, 1);
+
+  await node.waitOneSecond();
+  assert.equal(node.shown.at(-1), 'last');
+});
