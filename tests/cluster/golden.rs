@@ -4,8 +4,8 @@
 //! `golden/VERSION/` holds archives, each made by that version's program and never changed afterwards. The file `commit`
 //! names its sources: `0.1.0` is a build close to release 9bdc5ad, `0.2.0` an early build of that version, `7da27606` its
 //! release, `e1c40187` release 0.3.0, `b47044ed` release 0.4.0, `8b91eb54` release 0.5.0,
-//! `3da00ee5` release 0.6.0, `d78b8b50` release 0.7.0, `1f354880` release 0.8.0, and `04101697`
-//! release 0.9.0.
+//! `3da00ee5` release 0.6.0, `d78b8b50` release 0.7.0, `1f354880` release 0.8.0, `04101697`
+//! release 0.9.0, and `ebb68ebf` release 0.10.0.
 //!
 //! | archive | content |
 //! |---|---|
@@ -17,6 +17,8 @@
 //! | `tokens` | a single node with tokens, from `0.2.0` on |
 //! | `chains` | a single node with named chains, and its backup, from `b47044ed` on |
 //! | `amsterdam` | a single node on the final Amsterdam, with its backup and dump, from `b47044ed` on |
+//! | `rare` | four single nodes with the kinds of entries that the others lack, from `ebb68ebf` on |
+//! | `half-upgraded` | three members, of which one still has the data of 0.6.0, from `ebb68ebf` on |
 //!
 //! Each has `facts.json`, the results of its version. This makes them in a new directory that has the file `commit`:
 //!
@@ -37,10 +39,13 @@ mod keeper;
 mod make;
 mod policy;
 mod pruned;
+mod rare;
 mod rolling;
 mod rules;
 mod silent;
+mod suspended;
 mod tokens;
+mod variants;
 
 use crate::harness::{
     Cluster, Connection, Ended, Node, Program, alone, assert_refused, chains::settle, free_ports,
@@ -58,9 +63,9 @@ const RECIPIENT: &str = "0x00000000000000000000000000000000000000aa";
 const LOADED: &str = "0x00000000000000000000000000000000000010ad";
 const PAID: &str = "0x00000000000000000000000000000000bac00003";
 /// The versions whose data is kept, oldest first.
-const VERSIONS: [&str; 11] = [
+const VERSIONS: [&str; 12] = [
     "0.1.0", "5780f8d", "0.2.0", "7da27606", "e1c40187", "b47044ed", "8b91eb54", "3da00ee5",
-    "d78b8b50", "1f354880", "04101697",
+    "d78b8b50", "1f354880", "04101697", "ebb68ebf",
 ];
 
 fn archive(version: &str, name: &str) -> PathBuf {

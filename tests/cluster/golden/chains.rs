@@ -52,8 +52,13 @@ async fn make_of_release() {
     let (dir, elsewhere) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let mut network = Network::start(elsewhere.path(), &[]).await;
     let networks = format!("--networks=net={}", network.url);
-    let mut node =
-        Running::start_through(&old, dir.path(), 1, &["--data-dir=data", &networks]).await;
+    let mut node = Running::start_through(
+        &old,
+        dir.path(),
+        1,
+        &["--data-dir=data", &networks, "--anonymous=cheat"],
+    )
+    .await;
     node.ask(
         "cluster_createToken",
         json!([{"name": "ci", "role": "cheat", "only": ["pr-*"]}]),
@@ -126,7 +131,10 @@ async fn open_and_restore(archive: &Path) {
     )
     .await;
     for source in ["--data-dir=data", "--data-dir=restored"] {
-        let mut node = Running::start(dir, 1, &[source]).await;
+        let mut node = Running::start(dir, 1, &[source, "--anonymous=cheat"]).await;
+        if source.ends_with("restored") {
+            node.ask("cluster_resumeToken", json!(["ci"])).await;
+        }
         assert_eq!(facts(&mut node).await, kept, "{source}");
         at(&node, "plain").await.ask("evm_mine", json!([])).await;
         node.kill().await;
@@ -138,6 +146,7 @@ async fn chains_and_their_tokens_wait_until_each_member_is_upgraded() {
     for old in old_programs_by_flag("--chains", false).await {
         let old: Vec<&str> = old.iter().map(String::as_str).collect();
         let mut cluster = Cluster::unpacked(&archive("0.1.0", "three"));
+        cluster.extend_config("[server]\nanonymous = 'cheat'");
         cluster.nodes[2].start_through(&old);
         for node in &mut cluster.nodes {
             node.launch();

@@ -1,6 +1,6 @@
 //! Makes the archives of a version.
 
-use super::{archive, common_facts, ended, facts, fork, imported_account, old_programs};
+use super::{archive, common_facts, ended, facts, fork, imported_account, old_programs, pay};
 use crate::{
     harness::{
         Cluster, Options, alone,
@@ -24,6 +24,9 @@ async fn make() {
     pack(cluster, &version, "three").await;
     let cluster = start_old(&old, &Options::default()).await;
     let cluster = methods::after_all(cluster, methods_of(&version).leak()).await;
+    // The table ends with a reset, after which a chain would have little to compare.
+    let accounts = cluster.nodes[0].ask("eth_accounts", json!([])).await;
+    pay(&cluster, &accounts[0]).await;
     pack(cluster, &version, "methods").await;
     let cluster = make_changed(&old).await;
     pack(cluster, &version, "changed").await;
@@ -55,6 +58,8 @@ fn methods_of(version: &str) -> String {
 async fn start_old(old: &[String], options: &Options) -> Cluster {
     let old: Vec<&str> = old.iter().map(String::as_str).collect();
     let mut cluster = Cluster::planned(options);
+    // The table of methods creates a token.
+    cluster.extend_config("[server]\nanonymous = 'cheat'");
     for node in &mut cluster.nodes {
         node.start_through(&old);
     }

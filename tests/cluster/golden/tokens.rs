@@ -1,10 +1,11 @@
 //! The archive `tokens`: a single node with a token of each role, and a revoked one.
 
 use super::{VERSIONS, archive, kept_facts, make::pack_dir, old_programs, unpack};
-use crate::harness::{alone, run};
+use crate::harness::{alone_with, assert_refused, run};
 use serde_json::{Map, json};
 use std::fs;
 
+const FLAGS: &[&str] = &["--anonymous=cheat"];
 const ROLES: [&str; 4] = ["admin", "cheat", "read", "send"];
 
 #[tokio::test]
@@ -13,7 +14,7 @@ async fn make_of_release() {
     let old = old_programs().pop().expect("PRALINE_OLD names the program");
     let version = std::env::var("PRALINE_GOLDEN").expect("PRALINE_GOLDEN names the directory");
     let dir = tempfile::tempdir().unwrap();
-    let (program, node) = alone(&old, dir.path()).await;
+    let (program, node) = alone_with(&old, dir.path(), FLAGS).await;
     let mut secrets = Map::new();
     for (name, role) in ROLES
         .map(|role| (role, role))
@@ -43,7 +44,9 @@ async fn tokens_of_an_earlier_version_keep_their_roles() {
         if !has_checkpoint {
             fs::remove_file(dir.path().join("data/node1/chain.redb")).unwrap();
         }
-        let (_program, node) = alone(&[], dir.path()).await;
+        let start = ["--nodes=1", "--data-dir=data", "--port=0"];
+        assert_refused(&run(dir.path(), start).await, 1, &["--anonymous"]);
+        let (_program, node) = alone_with(&[], dir.path(), FLAGS).await;
         let listed = ROLES.map(|role| json!({"name": role, "role": role}));
         assert_eq!(node.ask("cluster_tokens", json!([])).await, json!(listed));
         // Each secret must still lead to its hash.
