@@ -3,8 +3,7 @@
 //   PRALINE=PROGRAM node benches/fork/contracts.mjs DIRECTORY
 //
 // The contracts are installed in DIRECTORY. The run fails if a result is not anvil's, if it takes more than anvil's round trips
-// plus one or twice its calls plus 100, if a warm run asks anything, or if a cold quote or multicall with a prediction takes more
-// than three round trips. A "plain" provider has neither `eth_createAccessList` nor `eth_getStorageValues`.
+// plus one or twice its calls plus 100, or if a warm run asks anything. A "plain" provider lacks `eth_getStorageValues`.
 
 import { execFile, execFileSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -128,12 +127,12 @@ async function play(fork, { method, request }) {
 
 /** Starts a proxy that counts calls, and the longest chain of requests that have waited for each other. */
 async function startProxy(/** @type {string} */ network) {
-  const state = { trips: 0, calls: 0, predicts: true };
+  const state = { trips: 0, calls: 0, isPlain: false };
   const server = createServer(async (request, response) => {
     const [trip, body] = [state.trips + 1, /** @type {any} */ (await json(request))];
     for (const call of [body].flat()) {
       state.calls++;
-      if (!/^(eth|net)_/.test(call.method) || (/AccessList|StorageValues/.test(call.method) && !state.predicts) || call.method.startsWith('eth_getAccount')) call.method = 'unknown';
+      if (!/^(eth|net)_/.test(call.method) || (call.method === 'eth_getStorageValues' && state.isPlain) || call.method.startsWith('eth_getAccount')) call.method = 'unknown';
     }
     const [result] = await Promise.all([post(network, body), setTimeout(DELAY_MS)]);
     state.trips = Math.max(state.trips, trip);
@@ -168,7 +167,7 @@ await withNode(praline, ['--hardfork', 'cancun'], async (network) => {
     Hardhat: await measure(process.execPath, 'node_modules/hardhat/internal/cli/bootstrap.js', 'node', '--hostname', '127.0.0.1', '--fork', url),
   };
   for (const suffix of ['', ', plain']) {
-    state.predicts = !suffix;
+    state.isPlain = Boolean(suffix);
     rmSync(cache, { recursive: true, force: true });
     for (const run of ['cold', 'warm', 'newer block']) {
       if (run === 'newer block') await rpc(network, 'evm_mine');
@@ -179,8 +178,7 @@ await withNode(praline, ['--hardfork', 'cancun'], async (network) => {
   for (const [index, { name }] of scenes.entries()) {
     const cells = Object.entries(columns).map(([run, counts]) => {
       const [{ result, trips, calls }, anvil] = [counts[index], columns.anvil[index]];
-      const isPredicted = run === 'cold' && /^(Uniswap|Multicall)/.test(name);
-      const tripsMax = run.startsWith('warm') ? 0 : isPredicted ? 3 : anvil.trips + 1;
+      const tripsMax = run.startsWith('warm') ? 0 : anvil.trips + 1;
       const passes = run === 'Hardhat' || (result === anvil.result && trips <= tripsMax && calls <= 2 * anvil.calls + 100);
       if (!passes) process.exitCode = 1;
       return `${trips} (${calls})${passes ? '' : ' FAILS'}`;

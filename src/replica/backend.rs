@@ -27,7 +27,7 @@ use praline_chain::{
     archive::Archive,
     block::BlockRecord,
     command::{Command, Extension, Intent, Outcome, Write},
-    facts::FactKey,
+    facts::{Certainty, FactKey},
     refresh::RefreshReport,
 };
 use praline_consensus::{MemberChange, Membership, MembershipError};
@@ -304,9 +304,9 @@ impl Backend for Replica {
     fn fetch_facts(
         &self,
         keys: Vec<FactKey>,
-        call: Option<String>,
+        certainty: Certainty,
     ) -> BoxFuture<'_, Result<(), WriteError>> {
-        Box::pin(self.0.router.fetch_facts(keys, call))
+        Box::pin(self.0.router.fetch_facts(keys, certainty))
     }
 
     fn fork(&self, target: ForkTarget) -> BoxFuture<'_, Result<(), WriteError>> {

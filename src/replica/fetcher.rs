@@ -16,14 +16,13 @@ use crate::{
     shared::Shared,
     upstream::{ForkTarget, Upstream, UpstreamError, Worth, with_first_facts},
 };
-use alloy::primitives::U64;
-use alloy::primitives::{Address, keccak256};
-use futures::future::{join, join_all};
+use alloy::primitives::{U64, keccak256};
+use futures::future::join_all;
 use praline_chain::ForkRecord;
 use praline_chain::{
     Chain, ForkBase, ForkPoint, Rejection,
     command::Write,
-    facts::{FACTS_BYTES_MAX, FactKey, Facts},
+    facts::{Certainty, FACTS_BYTES_MAX, FactKey, Facts},
 };
 use praline_types::MemberId;
 use responses::ResponseCache;
@@ -106,9 +105,7 @@ impl Fetcher {
         let own = self.own().ok_or(UpstreamError::NoUrl)?;
         Ok(match query {
             UpstreamQuery::Facts(at, keys) => UpstreamResponse::Facts(own.facts(at, keys).await?),
-            UpstreamQuery::AccessList(at, call) => {
-                UpstreamResponse::AccessList(own.access_list(at, call).await)
-            }
+            UpstreamQuery::Retired(..) => return Err(UpstreamError::NoUrl),
             UpstreamQuery::Call(at, method, params) => {
                 UpstreamResponse::Call(own.call(at, method, params).await?)
             }
@@ -255,53 +252,30 @@ impl Fetcher {
         )
     }
 
-    /// Returns the keys that a call will probably read. Its later rounds get the same list without a request.
-    async fn predict(&self, at: ForkPoint, call: String) -> Option<Vec<FactKey>> {
-        let key = ("prediction".to_owned(), keccak256(&call).to_string());
-        if let Some(json) = self.responses.get(self.source(at), &key) {
-            return serde_json::from_str(&json).ok();
-        }
-        let response = self.query(at, UpstreamQuery::AccessList(at, call)).await;
-        let UpstreamResponse::AccessList(listed) = response.ok()? else {
-            return None;
-        };
-        self.responses
-            .insert(self.source(at), key, &serde_json::to_string(&listed).ok()?);
-        Some(listed)
-    }
-
-    /// Fetches facts, and those that `call` will probably read. Both requests run concurrently. If some keys of a
-    /// call are cached, only their facts are returned: with those, the call may not reach the others.
+    /// Fetches facts. If some guessed keys are cached, only their facts are returned: with those,
+    /// the run may not reach the others.
     pub(crate) async fn fetch(
         &self,
         keys: Vec<FactKey>,
-        call: Option<String>,
-    ) -> Result<Vec<Facts>, WriteError> {
+        certainty: Certainty,
+    ) -> Result<Facts, WriteError> {
         let chain = self.shared.head();
         let at = chain.fork().ok_or(UpstreamError::NoUrl)?.point();
-        let wanted = with_accounts(&chain, keys);
-        if let Some(own) = self.own().filter(|_| call.is_some()) {
-            let cached = own.cached_facts(at, wanted.iter().copied().collect()).await;
+        let wanted = Vec::from_iter(with_accounts(&chain, keys));
+        if certainty == Certainty::Guessed
+            && let Some(own) = self.own()
+        {
+            let cached = own.cached_facts(at, wanted.clone()).await;
             if is_progress(&chain, &cached) {
-                return Ok(vec![self.with_marked_precompiles(cached)]);
+                return Ok(self.with_marked_precompiles(cached));
             }
         }
-        let hint = async { self.predict(at, call?).await };
-        let (facts, hint) = join(self.facts(at, wanted.iter().copied().collect()), hint).await;
-        let facts = facts.map_err(|error| {
+        self.facts(at, wanted.clone()).await.map_err(|error| {
             WriteError::Rejected(Rejection::Upstream {
                 reason: error.to_string(),
-                keys: wanted.iter().copied().collect(),
+                keys: wanted,
             })
-        });
-        let mut lists = vec![facts?];
-        if let Some(listed) = hint {
-            let listed = with_accounts(&chain, listed);
-            let more = listed.difference(&wanted).copied().collect();
-            // Only the requested facts are required.
-            lists.extend(self.facts(at, more).await.ok());
-        }
-        Ok(lists)
+        })
     }
 
     /// Prepares a fork: finds the block and reads the facts for its first blocks.
@@ -385,34 +359,4 @@ pub(crate) fn writes(lists: Vec<Facts>) -> Vec<Write> {
         .into_iter()
         .map(|facts| Write::Facts(Arc::new(facts)))
         .collect()
-}
-
-/// Returns a write as a call (a JSON object), to predict its reads.
-pub(crate) fn call_of(write: &Write) -> Option<String> {
-    use alloy::consensus::Transaction as _;
-    let request = match write {
-        Write::Transaction(signed) => {
-            let transaction = &signed.envelope;
-            let to: Option<Address> = transaction.to();
-            return Some(
-                serde_json::json!({
-                    "from": signed.sender,
-                    "to": to,
-                    "value": transaction.value(),
-                    "data": transaction.input(),
-                })
-                .to_string(),
-            );
-        }
-        Write::Unsigned(request) | Write::Permitted { request, .. } => request,
-        _ => return None,
-    };
-    let call = alloy::rpc::types::TransactionRequest {
-        from: request.from,
-        to: request.to,
-        value: request.value,
-        input: request.input.clone(),
-        ..Default::default()
-    };
-    serde_json::to_string(&call).ok()
 }

@@ -136,8 +136,9 @@ pub(super) enum Response {
 pub(super) enum UpstreamQuery {
     /// Reads values at a block.
     Facts(ForkPoint, Vec<FactKey>),
-    /// Predicts the keys that a call will read.
-    AccessList(ForkPoint, String),
+    /// Keeps the numbers of the later variants. Members of 0.10.0 send a call here, which is
+    /// refused.
+    Retired(ForkPoint, String),
     /// Calls a method with parameters, for the fork of the member that asks.
     Call(ForkPoint, String, String),
     /// Sets another URL, which must lead to the same network.
@@ -152,7 +153,8 @@ pub(super) enum UpstreamQuery {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) enum UpstreamResponse {
     Facts(Facts),
-    AccessList(Vec<FactKey>),
+    /// Keeps the numbers of the later variants.
+    Retired,
     Call(String),
     SetUrl,
     Base(Box<ForkBase>),

@@ -21,7 +21,9 @@ use crate::{
 use alloy::primitives::{B256, Bytes};
 use futures::future::BoxFuture;
 use futures::future::join_all;
-use praline_chain::{Chain, Positions, archive::Archive, command::Cheat, spec::ChainSpec};
+use praline_chain::{
+    Chain, Positions, archive::Archive, command::Cheat, facts::Certainty, spec::ChainSpec,
+};
 use praline_consensus::AppliedState;
 use praline_types::{ByteBudget, LogIndex};
 use std::{
@@ -218,7 +220,10 @@ async fn request_facts(weak: Weak<Inner>, mut wanted: WantedFacts) {
             lists.truncate(1);
         }
         let fetches = lists.iter().map(async |keys| {
-            let fetched = member.router.fetch_facts(keys.clone(), None).await;
+            let fetched = member
+                .router
+                .fetch_facts(keys.clone(), Certainty::Exact)
+                .await;
             match fetched {
                 Ok(()) => wanted.remove(keys),
                 Err(_) => wanted.postpone(keys),
@@ -227,7 +232,7 @@ async fn request_facts(weak: Weak<Inner>, mut wanted: WantedFacts) {
         });
         let Some(error) = join_all(fetches).await.into_iter().flatten().next() else {
             has_failed = false;
-            member.router.fetch_for_pool(None);
+            member.router.fetch_for_pool();
             continue;
         };
 

@@ -213,9 +213,6 @@ pub trait Upstream: Send + Sync + fmt::Debug + 'static {
         Box::pin(async { Facts::default() })
     }
 
-    /// Returns the keys that a call (a JSON object) will probably read at a block. The list may be empty.
-    fn access_list(&self, at: ForkPoint, call: String) -> BoxFuture<'_, Vec<FactKey>>;
-
     /// Forwards a call to a server that has the block of a fork, and returns its result as JSON.
     fn call(
         &self,

@@ -469,15 +469,6 @@ impl Upstream for Client {
         })
     }
 
-    fn access_list(&self, at: ForkPoint, call: String) -> BoxFuture<'_, Vec<FactKey>> {
-        Box::pin(async move {
-            match self.endpoints() {
-                Ok(endpoints) => state::access_list(&endpoints[0], at, &call).await,
-                Err(_) => Vec::new(),
-            }
-        })
-    }
-
     fn call(
         &self,
         at: ForkPoint,

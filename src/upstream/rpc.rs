@@ -30,7 +30,7 @@ use super::{
 use crate::outage::Outage;
 use alloy::primitives::{B256, Bytes, bytes};
 use futures::{StreamExt as _, future::BoxFuture, stream::FuturesUnordered};
-use merge::OpenRequests;
+use merge::OpenRequest;
 use parking_lot::Mutex;
 use praline_replica::upstream::{HistoryProof, Portion, UpstreamError};
 use recent::RecentBlock;
@@ -60,8 +60,9 @@ const REQUESTS_MAX: usize = 16;
 /// The number of concurrent requests for one list of calls. The rest are not queued yet, so that a long
 /// list does not delay short ones.
 pub(crate) const LIST_REQUESTS_MAX: usize = REQUESTS_MAX / 2;
-/// The timeout of a prediction. A missing prediction only costs more round trips.
-const PREDICTION_LIMIT: Duration = Duration::from_secs(5);
+/// The timeout of a question about what a server is or supports. Without an answer, reads still
+/// work.
+const PROBE_LIMIT: Duration = Duration::from_secs(5);
 /// The number of characters of a server's message that are shown.
 const SHOWN_CHARS_MAX: usize = 200;
 
@@ -119,7 +120,7 @@ pub(crate) struct Endpoint {
     pace: Arc<Pace>,
     /// Requests that may begin now.
     permits: Arc<Semaphore>,
-    open_requests: Mutex<OpenRequests>,
+    open_request: Mutex<OpenRequest>,
     /// Calls in a batch.
     batch: Mutex<Portion>,
     /// The largest batch that it has served in full. A smaller one does not fail because of its size.
@@ -136,8 +137,6 @@ pub(crate) struct Endpoint {
     pub(crate) knows_hashes: AtomicBool,
     /// Whether it reads the state by number alone.
     pub(crate) refuses_hashes: AtomicBool,
-    /// Whether it has predicted a call with an override of the state.
-    pub(crate) knows_overrides: AtomicBool,
     /// Whether it has `eth_getStorageValues`, once that was tried.
     pub(crate) reads_many_slots: Mutex<Option<bool>>,
     /// The last fork block that the server was verified to have.
@@ -172,7 +171,7 @@ impl Endpoint {
             sockets: Arc::default(),
             pace: Arc::default(),
             permits: Arc::new(Semaphore::new(REQUESTS_MAX)),
-            open_requests: Mutex::default(),
+            open_request: Mutex::default(),
             batch: Mutex::new(Portion::new(BATCH_MAX)),
             proven: AtomicUsize::new(0),
             served: AtomicUsize::new(0),
@@ -182,7 +181,6 @@ impl Endpoint {
             first_question: tokio::sync::OnceCell::new(),
             knows_hashes: AtomicBool::new(false),
             refuses_hashes: AtomicBool::new(false),
-            knows_overrides: AtomicBool::new(false),
             reads_many_slots: Mutex::default(),
             checked: Mutex::default(),
             recent: Mutex::default(),
@@ -283,7 +281,7 @@ impl Endpoint {
         let (mut results, mut most) = (vec![None; calls.len()], usize::MAX);
         let open = open_calls(&results);
         let round = self.send_open(calls, &open, &mut most, &mut results);
-        let _ = tokio::time::timeout(PREDICTION_LIMIT, round).await;
+        let _ = tokio::time::timeout(PROBE_LIMIT, round).await;
         results
     }
 

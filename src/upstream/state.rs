@@ -9,10 +9,7 @@ use super::{
     fault::{NO_BLOCK, NO_STATE, says},
     rpc::{Endpoint, Need, RpcCall, read},
 };
-use alloy::{
-    primitives::{Address, B256, Bytes, KECCAK256_EMPTY, U64, U256, keccak256},
-    rpc::types::{AccessListItem, AccessListResult},
-};
+use alloy::primitives::{Address, B256, Bytes, KECCAK256_EMPTY, U64, U256, keccak256};
 use futures::future::join;
 use praline_chain::{
     ForkPoint,
@@ -268,60 +265,4 @@ fn account(
         },
     };
     Ok((info, code))
-}
-
-/// The largest number of keys that are read because of a prediction.
-const PREDICTED_MAX: usize = 4_096;
-
-/// Returns the keys that a call will probably read. Without a response the list is empty, and the call's execution
-/// finds them.
-pub(crate) async fn access_list(endpoint: &Endpoint, at: ForkPoint, call: &str) -> Vec<FactKey> {
-    let mut requests = predictions(call, &at_block(endpoint, at));
-    if endpoint.knows_overrides.load(Ordering::Relaxed) {
-        requests.truncate(1);
-    }
-    let responses = endpoint.call_once(&requests).await;
-    // A server that ignores the override fails for a sender without ether, and then gets both calls again.
-    let knows = matches!(responses.first(), Some(Some(_)));
-    endpoint.knows_overrides.store(knows, Ordering::Relaxed);
-    let lists = responses
-        .iter()
-        .flatten()
-        .filter_map(|json| read::<AccessListResult>(endpoint, json).ok());
-    let keys = |item: AccessListItem| {
-        let address: Address = item.address;
-        let slots = item.storage_keys.into_iter();
-        let slots = slots.map(move |slot| FactKey::Slot(address, slot.into()));
-        std::iter::once(FactKey::Account(address)).chain(slots)
-    };
-    let keys: BTreeSet<FactKey> = lists
-        .flat_map(|list| list.access_list.0)
-        .flat_map(keys)
-        .take(PREDICTED_MAX)
-        .collect();
-    keys.into_iter().collect()
-}
-
-/// The ether of a sender in a prediction beside the call's value, wei: geth charges its gas cap at real prices.
-const RICH: u128 = u128::MAX;
-
-/// Returns the calls that predict the reads of a call. Its sender often has no ether upstream. So the first
-/// one overrides the balance, which not all servers support, and the other one sends no ether.
-fn predictions(call: &str, block: &Value) -> Vec<RpcCall> {
-    let Ok(Value::Object(mut call)) = serde_json::from_str(call) else {
-        return Vec::new();
-    };
-    // Prices and nonces are those of the fork.
-    call.retain(|name, value| {
-        ["from", "to", "value", "data", "input"].contains(&name.as_str()) && !value.is_null()
-    });
-    let request = |params| RpcCall::new("eth_createAccessList", &params);
-    let value = call.remove("value").map(serde_json::from_value::<U256>);
-    let value = value.and_then(Result::ok).unwrap_or_default();
-    let unpaid = request(json!([call, block]));
-    let sender = call.get("from").cloned().unwrap_or(json!(Address::ZERO));
-    let balance = value.saturating_add(U256::from(RICH));
-    let rich = json!({ sender.as_str().unwrap_or_default(): { "balance": balance } });
-    call.insert("value".to_owned(), json!(value));
-    vec![request(json!([call, block, rich])), unpaid]
 }

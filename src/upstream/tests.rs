@@ -421,44 +421,6 @@ async fn a_wrong_key_is_refused_at_once() {
     assert_eq!(seen.lock().unwrap().len(), 1);
 }
 
-/// The sender of a call often has no ether upstream, where its reads are predicted.
-#[tokio::test]
-async fn reads_of_a_call_with_ether_are_predicted() {
-    let (client, seen) = server(Arc::new(|_, request: &Value| {
-        let response = |call: &Value| {
-            if !call["params"][2].is_null() {
-                let error = json!({"code": -32602, "message": "too many arguments"});
-                return json!({"id": call["id"], "error": error});
-            }
-            json!({"id": call["id"], "result": {"gasUsed": "0x1", "accessList": [
-                {"address": Address::repeat_byte(2), "storageKeys": [B256::with_last_byte(3)]},
-            ]}})
-        };
-        let responses: Vec<Value> = calls(request).iter().map(response).collect();
-        (200, json!(responses).to_string())
-    }))
-    .await;
-    let call =
-        json!({"from": Address::repeat_byte(1), "value": "0x5", "gasPrice": "0x1", "data": "0x01"});
-    let keys = client.access_list(AT, call.to_string()).await;
-    let wanted = [
-        FactKey::Account(Address::repeat_byte(2)),
-        FactKey::Slot(Address::repeat_byte(2), U256::from(3)),
-    ];
-    assert_eq!(keys, wanted);
-    let seen = seen.lock().unwrap();
-    let [rich, unpaid] = &calls(&seen[0])[..] else {
-        panic!("{seen:?}")
-    };
-    let sender = Address::repeat_byte(1).to_string().to_lowercase();
-    assert_eq!(
-        rich["params"][2][sender]["balance"],
-        json!(U256::from(u128::MAX) + U256::from(5))
-    );
-    assert_eq!(unpaid["params"][0]["value"], Value::Null);
-    assert_eq!(unpaid["params"][0]["gasPrice"], Value::Null);
-}
-
 #[tokio::test]
 async fn unreadable_values_are_explained_without_the_key() {
     let pruned = json!({"code": -32000, "message": "missing trie node 1f"});

@@ -17,6 +17,7 @@ mod delays;
 mod failures;
 mod logs;
 mod mocks;
+mod outsiders;
 mod precompiles;
 mod proxy;
 mod purity;
@@ -179,7 +180,8 @@ async fn a_fork_reads_each_value_once_for_all_nodes_and_restarts() {
         proxy.requests() - before,
         start.elapsed()
     );
-    assert!(proxy.requests() - before <= 4);
+    // Each contract takes one request for its code, and one for its slots.
+    assert!(proxy.requests() - before <= 2 * CONTRACTS.len());
     let known = proxy.requests();
     for node in &mut nodes {
         assert_eq!(node.sum().await, sum);

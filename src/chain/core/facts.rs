@@ -46,6 +46,15 @@ impl fmt::Display for FactKey {
     }
 }
 
+/// How sure a request for facts is that it needs all its keys.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Certainty {
+    /// It has found them without an execution.
+    Exact,
+    /// A run has reached them with guesses in place of earlier values, and is repeated afterwards.
+    Guessed,
+}
+
 /// Lists keys for a message: the first ones, and how many others there are.
 pub(crate) fn list(keys: &[FactKey]) -> String {
     const SHOWN: usize = 3;
@@ -180,6 +189,7 @@ impl Facts {
 pub struct MissingFacts {
     guesses: Arc<Mutex<Guesses>>,
     skips_refinements: bool,
+    has_other_guesses: bool,
 }
 
 impl MissingFacts {
@@ -190,6 +200,30 @@ impl MissingFacts {
             skips_refinements: true,
             ..Self::default()
         }
+    }
+
+    /// Creates a list for a second run, in which no unknown slot is zero; see
+    /// [`Speculation::compare`].
+    pub fn with_other_guesses() -> Self {
+        Self {
+            has_other_guesses: true,
+            ..Self::default()
+        }
+    }
+
+    /// Returns the placeholder for the next unknown slot. Small numbers overflow no sum, and
+    /// distinct ones let a walk along a linked list end at the limit of guesses.
+    pub(crate) fn slot_guess(&self, collected: usize) -> U256 {
+        if self.has_other_guesses {
+            U256::from(self.guesses.lock().keys().len() + collected + 1)
+        } else {
+            U256::ZERO
+        }
+    }
+
+    /// Returns whether the run's result so far will be used.
+    pub fn has_result(&self) -> bool {
+        !self.has_other_guesses && self.is_empty()
     }
 
     /// Adds a key. Returns `false` if the run has guessed too much to go on.

@@ -6,6 +6,7 @@ use crate::{api::WriteError, router::Router, shared::is_mined};
 use praline_chain::{
     Chain, Rejection,
     command::{Command, Extension, Moment, Outcome, Step, Write},
+    facts::Certainty,
     memo::part_of,
     session::Session,
 };
@@ -55,7 +56,7 @@ pub(super) async fn write_steps<B: Backend + ?Sized>(
                         let ruled = plain.with_rules(last.rules().to_vec());
                         plain = match router.prepared_command(&ruled).await {
                             Err(WriteError::Rejected(Rejection::MissingFacts(keys))) => {
-                                backend.fetch_facts(keys, None).await?;
+                                backend.fetch_facts(keys, Certainty::Exact).await?;
                                 continue;
                             }
                             prepared => prepared?.without_rules(),
@@ -74,7 +75,7 @@ pub(super) async fn write_steps<B: Backend + ?Sized>(
             Err(refusal) => refusal,
         };
         match refusal {
-            Rejection::MissingFacts(keys) => backend.fetch_facts(keys, None).await?,
+            Rejection::MissingFacts(keys) => backend.fetch_facts(keys, Certainty::Exact).await?,
             refusal => return Err(refusal.into()),
         }
     }

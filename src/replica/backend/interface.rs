@@ -17,7 +17,7 @@ use praline_chain::{
     archive::Archive,
     block::BlockRecord,
     command::{Command, Extension, Outcome, Write},
-    facts::FactKey,
+    facts::{Certainty, FactKey},
     pruning::KeepHistory,
     refresh::RefreshReport,
 };
@@ -94,15 +94,14 @@ pub trait Backend: Send + Sync + fmt::Debug + 'static {
         &self,
         change: MemberChange,
     ) -> BoxFuture<'_, Result<MemberId, MembershipError>>;
-    /// Adds facts of the upstream network to the log. `call` is the call (a JSON object) that needs them; the other
-    /// values that it will probably read are prefetched. Its keys may rest on guesses, so if some of them are cached,
-    /// only those are added, and the caller runs the call again.
+    /// Adds facts of the upstream network to the log. If some guessed keys are cached, only those
+    /// are added, and the caller runs its call again.
     fn fetch_facts(
         &self,
         keys: Vec<FactKey>,
-        call: Option<String>,
+        certainty: Certainty,
     ) -> BoxFuture<'_, Result<(), WriteError>> {
-        drop((keys, call));
+        drop((keys, certainty));
         Box::pin(async { Err(UpstreamError::NoUrl.into()) })
     }
     /// Replaces the chain with a fork of an upstream network.

@@ -128,11 +128,6 @@ impl Upstream for Network {
         self.inner.cached_facts(at, keys)
     }
 
-    fn access_list(&self, at: ForkPoint, call: String) -> BoxFuture<'_, Vec<FactKey>> {
-        self.count(1);
-        self.inner.access_list(at, call)
-    }
-
     fn call(
         &self,
         at: ForkPoint,

@@ -20,7 +20,7 @@ use praline_chain::{
     archive::Archive,
     block::BlockRecord,
     command::{Extension, Outcome, Write},
-    facts::FactKey,
+    facts::{Certainty, FactKey},
     refresh::RefreshReport,
 };
 use praline_consensus::{MemberChange, MembershipError};
@@ -122,9 +122,9 @@ impl Backend for LaggingBackend {
     fn fetch_facts(
         &self,
         keys: Vec<FactKey>,
-        call: Option<String>,
+        certainty: Certainty,
     ) -> BoxFuture<'_, Result<(), WriteError>> {
-        self.inner.fetch_facts(keys, call)
+        self.inner.fetch_facts(keys, certainty)
     }
 
     fn fork(&self, target: ForkTarget) -> BoxFuture<'_, Result<(), WriteError>> {

@@ -95,10 +95,8 @@ impl Fetcher {
                 Err(error) if Worth::of_error(&error) == Worth::Refusal && !running.is_empty() => {
                     refusal = Some(error);
                 }
-                // Neither shows that the URL serves this fork: a failure gives an empty access list.
-                Ok(response @ (UpstreamResponse::AccessList(_) | UpstreamResponse::Base(_))) => {
-                    return Ok(response);
-                }
+                // A new block does not show that the URL serves this fork.
+                Ok(response @ UpstreamResponse::Base(_)) => return Ok(response),
                 result => {
                     *self.last_server.member.lock() = at.map(|at| (at, id));
                     return result;

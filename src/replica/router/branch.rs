@@ -10,7 +10,7 @@ use crate::{
 use futures::future::{BoxFuture, FutureExt as _};
 use praline_chain::{
     Chain, Rejection,
-    facts::{FactKey, Facts},
+    facts::{Certainty, FactKey, Facts},
 };
 use std::collections::BTreeSet;
 
@@ -42,7 +42,7 @@ impl Router {
         &'a self,
         main: &'a Self,
         keys: Vec<FactKey>,
-        call: Option<String>,
+        certainty: Certainty,
     ) -> BoxFuture<'a, Result<Vec<Facts>, WriteError>> {
         async move {
             let branch = self.shared.head();
@@ -50,10 +50,10 @@ impl Router {
             let (mut facts, mut unknown) = shared_facts(main, &branch, &keys);
             let has_one_fork = main.fetcher.fork_point() == self.fetcher.fork_point();
             // With the known values, a call may not reach its other keys.
-            let is_predictable = call.is_some();
-            let is_enough = |facts: &Facts| is_predictable && is_progress(&branch, facts);
+            let is_enough =
+                |facts: &Facts| certainty == Certainty::Guessed && is_progress(&branch, facts);
             if has_one_fork && !unknown.is_empty() && !is_enough(&facts) {
-                match main.fetch_facts(unknown, call.clone()).await {
+                match main.fetch_facts(unknown, certainty).await {
                     // A branch needs no majority.
                     Ok(()) | Err(WriteError::Unavailable(_)) => {}
                     Err(error) => return Err(error),
@@ -63,7 +63,7 @@ impl Router {
             let mut lists = vec![facts];
             // The main chain has left the fork, or needs no facts about a storage that it has replaced.
             if !unknown.is_empty() && !is_enough(&lists[0]) {
-                lists.extend(self.fetcher.fetch(unknown, call).await?);
+                lists.push(self.fetcher.fetch(unknown, certainty).await?);
             }
             Ok(lists)
         }

@@ -35,7 +35,7 @@ use futures::{
 use praline_chain::{
     Rejection,
     command::{Command, Extension, Growth, Outcome, Write},
-    facts::{FactKey, Speculation},
+    facts::{Certainty, FactKey, Speculation},
     limits::NodeLimits,
     load::LoadStep,
     session::Anchor,
@@ -162,10 +162,6 @@ impl Router {
         request: RequestId,
         note: &str,
     ) -> Result<Outcome, WriteError> {
-        let call = self
-            .fetcher
-            .fork_point()
-            .and_then(|_| fetcher::call_of(command.as_write()?));
         // A delayed earlier attempt may succeed once the facts are there, so all attempts share one request id.
         let mut attempts = Attempts::new(request);
         let mut last_keys = Vec::new();
@@ -183,7 +179,7 @@ impl Router {
             let keys = match self.attempt(&attempts, command).await {
                 Err(WriteError::Rejected(Rejection::MissingFacts(keys))) => keys,
                 Ok(outcome @ Outcome::Transaction(_)) => {
-                    self.fetch_for_pool(call);
+                    self.fetch_for_pool();
                     return Ok(outcome);
                 }
                 result => return result,
@@ -200,8 +196,11 @@ impl Router {
                 // The leader is keeping the chain still for another write.
                 Ok(())
             } else if let Some(round) = speculation.next_round(&keys) {
-                let keys = if is_exact { keys } else { round };
-                self.fetch_facts(keys, call.clone()).await
+                if is_exact {
+                    self.fetch_facts(keys, Certainty::Exact).await
+                } else {
+                    self.fetch_facts(round, Certainty::Guessed).await
+                }
             } else {
                 let reason = format!(
                     "one request may fetch {limit} new accounts and slots of the live network; those so \
@@ -243,7 +242,7 @@ impl Router {
     pub(super) async fn fetch_facts(
         &self,
         keys: Vec<FactKey>,
-        call: Option<String>,
+        certainty: Certainty,
     ) -> Result<(), WriteError> {
         // The leader may refuse a write for a fork that this node has not applied yet.
         self.caught_up().await?;
@@ -253,7 +252,7 @@ impl Router {
         };
         let router = self.clone();
         let known = keys.clone();
-        let begin = || async move { router.fetch(keys, call).await }.boxed();
+        let begin = || async move { router.fetch(keys, certainty).await }.boxed();
         let asked = (fork, &known[..]);
         let fetches = &self.fetcher.fetches;
         let fetched = fetches.join(&*self.environment, asked, begin).await;
@@ -276,10 +275,14 @@ impl Router {
         Err(WriteError::Unavailable(unavailable))
     }
 
-    async fn fetch(&self, keys: Vec<FactKey>, call: Option<String>) -> Result<(), WriteError> {
+    async fn fetch(&self, keys: Vec<FactKey>, certainty: Certainty) -> Result<(), WriteError> {
         let lists = match &self.main {
-            Some(main) => self.facts_through(main, keys, call).await,
-            None => self.fetcher.fetch(keys, call).await,
+            Some(main) => self.facts_through(main, keys, certainty).await,
+            None => self
+                .fetcher
+                .fetch(keys, certainty)
+                .await
+                .map(|facts| vec![facts]),
         };
         self.shared.has_failed_fetch.store(lists.is_err(), Relaxed);
         for write in fetcher::writes(lists?) {

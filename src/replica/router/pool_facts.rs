@@ -6,35 +6,32 @@ use futures::channel::oneshot;
 use praline_chain::{
     RetryInput,
     evm::{execute::ExecutionError, time_limit::TimeLimit},
-    facts::{FactKey, Speculation},
+    facts::{Certainty, FactKey, Speculation},
 };
-use std::{
-    collections::{HashSet, VecDeque},
-    sync::Arc,
-};
+use std::{collections::HashSet, sync::Arc};
 
 impl Router {
-    /// Begins to fetch what the next block lacks. `call`: a transaction that has entered the pool, as a JSON object.
-    pub(crate) fn fetch_for_pool(&self, call: Option<String>) {
+    /// Begins to fetch what the next block lacks.
+    pub(crate) fn fetch_for_pool(&self) {
         let head = self.shared.head();
         let waits = head.settings().interval_mining_ms > 0 && !head.pool().is_empty();
-        if head.fork().is_none() || !waits || !self.fetcher.pooled.add(call) {
+        if head.fork().is_none() || !waits || !self.fetcher.pooled.note_change() {
             return;
         }
         let router = self.clone();
         self.environment.spawn(Box::pin(async move {
-            while let Some(calls) = router.fetcher.pooled.next() {
-                router.complete_pool(calls).await;
+            while router.fetcher.pooled.begin_pass() {
+                router.complete_pool().await;
             }
         }));
     }
 
     /// Fetches until the next block lacks nothing. After an error, the leader asks again with its next block.
-    async fn complete_pool(&self, mut calls: VecDeque<String>) {
+    async fn complete_pool(&self) {
         let mut speculation = Speculation::new(self.limits.fork_facts.value);
         let input = RetryInput::default();
         while let Some(keys) = speculation.next_round(&self.lacked_by_pool(&input).await) {
-            if keys.is_empty() || self.fetch_facts(keys, calls.pop_front()).await.is_err() {
+            if keys.is_empty() || self.fetch_facts(keys, Certainty::Guessed).await.is_err() {
                 return;
             }
         }

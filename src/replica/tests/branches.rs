@@ -223,10 +223,6 @@ impl Upstream for Network {
         ready(Ok(facts)).boxed()
     }
 
-    fn access_list(&self, _: ForkPoint, _: String) -> BoxFuture<'_, Vec<FactKey>> {
-        ready(Vec::new()).boxed()
-    }
-
     fn call(
         &self,
         _: ForkPoint,

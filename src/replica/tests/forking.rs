@@ -99,10 +99,6 @@ impl Upstream for EmptyNetwork {
         ready(Ok(facts)).boxed()
     }
 
-    fn access_list(&self, _: ForkPoint, _: String) -> BoxFuture<'_, Vec<FactKey>> {
-        ready(Vec::new()).boxed()
-    }
-
     fn call(
         &self,
         _: ForkPoint,

@@ -10,7 +10,8 @@
 //! A method's row in its table selects one of these cases.
 //!
 //! *Invariant.* No upstream data from after the fork block is used. Tags are replaced with numbers, and lookups by hash
-//! discard later results.
+//! discard later results. A call at or after the fork block never reaches the provider, which sees
+//! only the keys that it reads.
 
 mod accounts;
 mod blocks;
@@ -33,14 +34,10 @@ use crate::{
 use alloy::{eips::BlockNumberOrTag, primitives::B256};
 use network::{fork_of, hex, is_before, is_up_to, text, values};
 use praline_replica::upstream::UpstreamError;
-use praline_types::parsed_json_bytes;
-use serde_json::{Value, json, value::RawValue};
-use std::{collections::HashMap, sync::Arc};
+use serde_json::{Value, json};
+use std::sync::Arc;
 
 pub(crate) use network::{pass, with_facts};
-
-/// The maximum parsed size of a call that is used as a prefetch hint, in bytes.
-const PARSED_BYTES_MAX: usize = 1 << 20;
 
 fn changes_nothing(method: &Method) -> bool {
     matches!(method.access, Access::Read | Access::Sign) && method.concurrency == Concurrency::Reads
@@ -51,7 +48,6 @@ async fn run_on_fork(method: &Method, call: Call, params: Option<&str>) -> RpcRe
     if !changes_nothing(method) {
         return method.call(call, params).await;
     }
-    let is_short = params.is_none_or(|json| parsed_json_bytes(json.as_bytes()) <= PARSED_BYTES_MAX);
     // The method itself reports invalid parameters.
     let budget = call.budget();
     if let (Some(reach), Ok(parsed)) = (method.reach, Params::parse(params, &budget)) {
@@ -72,10 +68,7 @@ async fn run_on_fork(method: &Method, call: Call, params: Option<&str>) -> RpcRe
             return Ok(response);
         }
     }
-    let hint = params
-        .filter(|_| is_short)
-        .and_then(|params| called(params, 2));
-    with_facts(&call, hint, |call| method.call(call, params)).await
+    with_facts(&call, |call| method.call(call, params)).await
 }
 
 /// Resolves `earliest`: the upstream network's first block, unless pruning has cut the chain off from it.
@@ -86,24 +79,6 @@ fn earliest(view: &praline_chain::view::View) -> u64 {
     } else {
         0
     }
-}
-
-/// Returns the first parameter if it is a call object, with `to`, `data` or `input`, or the first call of a simulation.
-/// `depth`: the number of lists that may still be nested in this one.
-fn called(params: &str, depth: u8) -> Option<String> {
-    let list: Vec<&RawValue> = serde_json::from_str(params).ok()?;
-    let first = list.first()?.get();
-    let fields: HashMap<&str, &RawValue> = serde_json::from_str(first).ok()?;
-    if let Some(inner) = fields
-        .get("blockStateCalls")
-        .or_else(|| fields.get("calls"))
-    {
-        return called(inner.get(), depth.checked_sub(1)?);
-    }
-    let is_call = ["to", "data", "input"]
-        .iter()
-        .any(|key| fields.contains_key(*key));
-    is_call.then(|| first.to_owned())
 }
 
 /// Forwards a request about a transaction from before the fork. Returns `None` if it must be served locally.

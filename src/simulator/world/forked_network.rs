@@ -15,7 +15,7 @@ use futures::future::{BoxFuture, FutureExt as _};
 use praline_chain::{
     ForkBase, ForkPoint,
     command::{Outcome, Write},
-    facts::{FactKey, Facts, MissingFacts},
+    facts::{Certainty, FactKey, Facts, MissingFacts},
     spec::Hardfork,
     state::{AccountInfo, StateRead as _},
 };
@@ -175,10 +175,6 @@ impl Upstream for SimUpstream {
         .boxed()
     }
 
-    fn access_list(&self, _: ForkPoint, _: String) -> BoxFuture<'_, Vec<FactKey>> {
-        async { Vec::new() }.boxed()
-    }
-
     fn call(
         &self,
         _: ForkPoint,
@@ -270,7 +266,7 @@ pub(crate) async fn read(
                 value: None,
             };
         }
-        if let Err(error) = replica.fetch_facts(keys, None).await {
+        if let Err(error) = replica.fetch_facts(keys, Certainty::Exact).await {
             return refused(&error);
         }
     }

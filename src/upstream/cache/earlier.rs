@@ -1,6 +1,7 @@
 //! Learns from the cache files of other blocks which slots of an account a run will probably read.
 //!
-//! Tools such as forge execute by themselves and ask slot by slot, so no call can be predicted for them.
+//! Tools such as forge execute by themselves and ask slot by slot, so no trial run can find their
+//! keys.
 //!
 //! *Invariants.* Only keys are taken from other blocks, never values, and only those that the same host was asked for.
 //! The unused keys exceed the used ones by [`FIRST_CREDIT`] at most.

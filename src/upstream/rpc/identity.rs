@@ -47,8 +47,7 @@ impl Endpoint {
                 Err(fault) => fault.is_answer().then(super::null),
             });
             let responses =
-                tokio::time::timeout(super::PREDICTION_LIMIT, futures::future::join_all(asked))
-                    .await;
+                tokio::time::timeout(super::PROBE_LIMIT, futures::future::join_all(asked)).await;
             self.learn_identity(
                 &responses
                     .into_iter()

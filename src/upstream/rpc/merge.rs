@@ -16,12 +16,9 @@ use tokio::task::JoinSet;
 /// The time for which the first shared request waits for further calls.
 const GATHERING_STEP: std::time::Duration = std::time::Duration::from_millis(3);
 
-/// The requests that calls may still join. Predictions are slow, so they have their own.
+/// The request that calls may still join.
 #[derive(Debug, Default)]
-pub(super) struct OpenRequests {
-    reads: Weak<SharedRequest>,
-    predictions: Weak<SharedRequest>,
-}
+pub(super) struct OpenRequest(Weak<SharedRequest>);
 
 /// A request that is cancelled when its last client leaves.
 struct SharedRequest {
@@ -53,12 +50,10 @@ impl Endpoint {
         let size = self.batch.lock().size() as usize;
         if is_busy && open.len() <= size / 2 {
             let own: Vec<_> = open.iter().map(|at| calls[*at].clone()).collect();
-            let is_prediction = own.iter().all(|call| call.method == "eth_createAccessList");
-            let (request, range) = self.join_request(own, is_prediction, size);
+            let (request, range) = self.join_request(own, size);
             if let Some(all) = request.replies.clone().await {
                 let own = &all[range];
-                // Many predictions fail, and none is needed.
-                if is_prediction || own.iter().all(Result::is_ok) {
+                if own.iter().all(Result::is_ok) {
                     return own.to_vec();
                 }
             }
@@ -67,18 +62,8 @@ impl Endpoint {
     }
 
     /// Adds calls to a request of up to `size` calls, and returns their places in it.
-    fn join_request(
-        &self,
-        calls: Vec<RpcCall>,
-        is_prediction: bool,
-        size: usize,
-    ) -> (Arc<SharedRequest>, Range<usize>) {
-        let mut open = self.open_requests.lock();
-        let newest = if is_prediction {
-            &mut open.predictions
-        } else {
-            &mut open.reads
-        };
+    fn join_request(&self, calls: Vec<RpcCall>, size: usize) -> (Arc<SharedRequest>, Range<usize>) {
+        let OpenRequest(newest) = &mut *self.open_request.lock();
         if let Some(request) = newest.upgrade() {
             let mut queue = request.queue.lock();
             let places = queue.calls.len()..queue.calls.len() + calls.len();

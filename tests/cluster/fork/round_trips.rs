@@ -1,6 +1,6 @@
 //! Counts what a fork asks of its network: with guesses, with a warm cache, and after runs at other blocks.
 
-use super::{CONTRACTS, Chain, FIRST, Proxy, program, proxy::Delivery, start_upstream, stop};
+use super::{CONTRACTS, Chain, FIRST, Proxy, program, start_upstream, stop};
 use crate::harness::{eventually, network::word};
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -46,13 +46,6 @@ async fn a_search_for_a_value_fetches_few_guesses() {
     let (_network, network_port) = start_upstream(dir.path()).await;
     add_searcher(network_port).await;
     let proxy = Proxy::start(network_port, Duration::ZERO).await;
-    proxy.rule(|request| {
-        if request.has("eth_createAccessList") {
-            Delivery::Response(400, String::new())
-        } else {
-            Delivery::Passed(Duration::ZERO)
-        }
-    });
     std::fs::write(dir.path().join("c.toml"), "[server]\nfork_facts_max = 300").unwrap();
     let flags = [
         "--ephemeral",
@@ -92,6 +85,31 @@ async fn a_search_for_a_value_fetches_few_guesses() {
     let hash = node.call("eth_sendTransaction", json!([with_gas(6)])).await;
     assert!(eventually(async || node.is_mined(&hash).await).await);
     assert_calls(100);
+}
+
+#[tokio::test]
+async fn a_loop_over_an_array_is_fetched_in_one_round() {
+    const SUMMER: &str = "0x000000000000000000000000000000000000c0c2";
+    /// Returns the sum of the slots 200 to 1.
+    const SUM: &str = "0x5f60c85b8054820191506001900380600357505f5260205ff3";
+    let dir = tempfile::tempdir().unwrap();
+    let (_network, network_port) = start_upstream(dir.path()).await;
+    let mut origin = Chain::at(network_port).await;
+    origin.call("anvil_setCode", json!([SUMMER, SUM])).await;
+    origin
+        .call("anvil_setStorageAt", json!([SUMMER, word(7), word(9)]))
+        .await;
+    origin.call("evm_mine", json!([])).await;
+    let proxy = Proxy::start(network_port, Duration::from_millis(50)).await;
+    let flags = ["--ephemeral", "--fork-url", &proxy.url()];
+    let (_fork, port) = program(dir.path(), "1", &flags).await;
+    let mut node = Chain::at(port).await;
+    node.call("eth_getCode", json!([SUMMER, "latest"])).await;
+
+    let before = proxy.waves();
+    let call = json!([{"from": FIRST, "to": SUMMER}]);
+    assert_eq!(node.call("eth_call", call).await, word(9));
+    assert_eq!(proxy.waves() - before, 1);
 }
 
 #[tokio::test]

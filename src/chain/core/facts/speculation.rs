@@ -5,6 +5,9 @@
 //!
 //! So a round fetches only the first keys. If the next run still reaches the key that came after them, their real
 //! values have not changed its path. They then count as used, and the next round may fetch twice as many.
+//!
+//! A second run with other guesses shows the same without a round trip: the keys that both runs
+//! reach do not depend on the guessed values, as in a loop over an array.
 
 use super::FactKey;
 use alloy::primitives::map::HashSet;
@@ -13,6 +16,8 @@ use alloy::primitives::map::HashSet;
 const GUESSES_MAX: usize = 4_096;
 /// The number of keys in a round after many wrong guesses.
 const ROUND_KEYS_MIN: usize = 4;
+/// The most keys that a round takes because a second run has reached them.
+const CONFIRMED_KEYS_MAX: usize = 1_024;
 
 /// The unknown keys of a run, in the order of their first reads.
 #[derive(Clone, Debug, Default)]
@@ -60,6 +65,8 @@ pub struct Speculation {
     allowance: usize,
     /// The keys of the last round, and the first one that it has left out.
     last: (Vec<FactKey>, Option<FactKey>),
+    /// The number of leading keys of the next round that a second run has reached, too.
+    confirmed: usize,
     fetched: usize,
     /// The number of keys that have proved to be needed.
     needed: usize,
@@ -75,9 +82,24 @@ impl Speculation {
             limit,
             allowance: Self::FIRST_KEYS,
             last: (Vec::new(), None),
+            confirmed: 0,
             fetched: 0,
             needed: 0,
         }
+    }
+
+    /// Returns whether a run has ended by itself, with more unknown keys than the next round takes.
+    pub fn is_worth_comparing(&self, missing: &[FactKey]) -> bool {
+        missing.len() > self.allowance && missing.len() < GUESSES_MAX
+    }
+
+    /// Lets the next round have all leading keys that a run with other guesses has also missed.
+    pub fn compare(&mut self, missing: &[FactKey], with_other_guesses: &[FactKey]) {
+        let others: HashSet<_> = with_other_guesses.iter().collect();
+        self.confirmed = missing
+            .iter()
+            .take_while(|key| others.contains(key))
+            .count();
     }
 
     /// Returns the keys to fetch, given the unknown keys of the newest run in order. `None`: the request needs more
@@ -88,8 +110,9 @@ impl Speculation {
         // Wrong guesses do not fail a request, but as many as its limit end the guessing.
         let room = self.limit.checked_sub(self.needed)? + 1;
         let may_guess = self.fetched < self.needed.saturating_add(self.limit);
+        let confirmed = std::mem::take(&mut self.confirmed).min(CONFIRMED_KEYS_MAX);
         let count = if may_guess {
-            self.allowance.min(room)
+            self.allowance.max(confirmed).min(room)
         } else {
             1
         };
@@ -146,6 +169,17 @@ mod tests {
         assert_eq!(search(1, 200, 25_000), Some((3, 224)));
         assert_eq!(search(1, 10_000, 25_000), Some((10, 10_208)));
         assert_eq!(search(50, 3, 25_000), Some((50, 244)));
+    }
+
+    #[test]
+    fn a_round_has_all_keys_that_do_not_depend_on_the_guesses() {
+        let keys: Vec<_> = (0..200).map(FactKey::BlockHash).collect();
+        for (reached, limit, expected) in [(200, 25_000, 200), (1, 25_000, 32), (200, 100, 100)] {
+            let mut speculation = Speculation::new(limit);
+            assert!(speculation.is_worth_comparing(&keys));
+            speculation.compare(&keys, &keys[..reached]);
+            assert_eq!(speculation.next_round(&keys).unwrap(), keys[..expected]);
+        }
     }
 
     #[test]

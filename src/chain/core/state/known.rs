@@ -283,7 +283,7 @@ impl State {
         let fact = known.and_then(|known| known.index.slots.get(&(address, slot)));
         match fact {
             Some((_, value)) => Ok(*value),
-            None => self.unknown(FactKey::Slot(address, slot), U256::ZERO),
+            None => self.unknown_slot(address, slot),
         }
     }
 
@@ -302,7 +302,7 @@ impl State {
         }
         match known.slot(address, slot, true) {
             Some(value) => Ok(value),
-            None => self.unknown(FactKey::Slot(address, slot), U256::ZERO),
+            None => self.unknown_slot(address, slot),
         }
     }
 
@@ -313,6 +313,16 @@ impl State {
             Some(hash) => Ok(*hash),
             None => self.unknown(FactKey::BlockHash(number), B256::ZERO),
         }
+    }
+
+    /// Returns the placeholder for an unknown slot, after an overlay has `collected` other keys.
+    pub(super) fn slot_guess(&self, collected: usize) -> U256 {
+        self.missing_facts()
+            .map_or(U256::ZERO, |missing| missing.slot_guess(collected))
+    }
+
+    pub(super) fn unknown_slot(&self, address: Address, slot: U256) -> Result<U256, StateError> {
+        self.unknown(FactKey::Slot(address, slot), self.slot_guess(0))
     }
 
     /// Collects the key of an unknown fact and returns the guess, or fails if no further keys are collected.

@@ -343,7 +343,7 @@ impl StateRead for State {
         let (key, slot_key) = (hashed_address(address), hashed_slot(slot));
         match self.known_slot(&key, &slot_key, address, slot) {
             Some(value) => Ok(value),
-            None => self.unknown(FactKey::Slot(address, slot), U256::ZERO),
+            None => self.unknown_slot(address, slot),
         }
     }
     fn code(&self, code_hash: B256) -> Result<Bytecode, StateError> {

@@ -220,10 +220,16 @@ impl StateOverlay {
             Some(touched) => touched.key,
             None => hashed_address(address),
         };
-        match self.touch_slot(key, address, slot) {
-            Some(touched) => Ok(touched.now),
-            None => self.unknown(FactKey::Slot(address, slot), U256::ZERO),
+        if let Some(touched) = self.touch_slot(key, address, slot) {
+            return Ok(touched.now);
         }
+        let guess = match self.unknown {
+            Unknown::Overwritten => U256::ZERO,
+            Unknown::AsState | Unknown::Collected => {
+                self.state.slot_guess(self.missing.keys().len())
+            }
+        };
+        self.unknown(FactKey::Slot(address, slot), guess)
     }
 
     /// Returns whether the account may have storage. A fork lacks some slots.

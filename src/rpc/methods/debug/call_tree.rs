@@ -129,10 +129,7 @@ async fn tree(
                 },
                 block.unwrap_or_default(),
             );
-            with_facts(&call, None, |call| {
-                of_call(call, asked.clone(), block, tx_index)
-            })
-            .await?
+            with_facts(&call, |call| of_call(call, asked.clone(), block, tx_index)).await?
         }
         _ if overrides.state.is_some() || overrides.block.is_some() || tx_index.is_some() => {
             return Err(RpcError::invalid_argument(
@@ -141,11 +138,9 @@ async fn tree(
             ));
         }
         Execution::Given(HashOrCall::Hash(hash)) => {
-            with_facts(&call, None, |call| of_transaction(call, hash)).await?
+            with_facts(&call, |call| of_transaction(call, hash)).await?
         }
-        Execution::Kept(id) => {
-            with_facts(&call, None, |call| of_failure(call, id, with_caught)).await?
-        }
+        Execution::Kept(id) => with_facts(&call, |call| of_failure(call, id, with_caught)).await?,
     };
     let Some(width) = width else { return Ok(tree) };
     call.run(move || {

@@ -37,7 +37,7 @@ async fn refuse_in_tab(_: Call, _: B256) -> RpcResult {
 
 /// A fork fetches facts, but never forwards this call, because the upstream node lacks the artifacts.
 async fn gas_profile(call: Call, hash: B256) -> RpcResult {
-    with_facts(&call, None, |call| async move {
+    with_facts(&call, |call| async move {
         let lookup = call.lookup();
         let is_fork = call.backend.local().fork().is_some();
         run_traced(&call, None, move |view, limits, _| {

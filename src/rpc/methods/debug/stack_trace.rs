@@ -82,7 +82,7 @@ async fn stack_trace(
     let depth = options.map_or(Depth::Values, |options| options.depth);
     let trace = match run {
         HashOrCall::Hash(hash) => {
-            with_facts(&call, None, |call| async move {
+            with_facts(&call, |call| async move {
                 of_transaction(&call, hash, depth).await
             })
             .await?
@@ -99,7 +99,7 @@ async fn stack_trace(
                     .await?
                     .map(|(trace, _)| trace))
             };
-            with_facts(&call, None, explain).await?
+            with_facts(&call, explain).await?
         }
     };
     Ok(trace

@@ -30,7 +30,6 @@ use praline_chain::{
     spec::{ForkSchedule, Hardfork},
     view::View,
 };
-use serde_json::json;
 use std::borrow::Cow;
 
 pub(super) const METHODS: &[Method] = methods![
@@ -96,7 +95,6 @@ async fn slot_change(
     what: &str,
 ) -> Result<Cheat, RpcError> {
     let call_gas = call.node.limits.call_gas.of(call.group());
-    let hint = json!({ "to": token, "data": input }).to_string();
     let find = move |view: &View| {
         let chain = view.chain();
         let header = &chain.head().header;
@@ -108,7 +106,7 @@ async fn slot_change(
         let find = find.clone();
         async move { call.run_on_view(find).await }
     };
-    let (slot, value) = with_facts(call, Some(hint), read).await?.ok_or_else(|| {
+    let (slot, value) = with_facts(call, read).await?.ok_or_else(|| {
         // This is anvil's text.
         RpcError::server(format!("Unable to set ERC20 {what}, no slot found"))
     })?;

@@ -103,14 +103,14 @@ pub(super) async fn until_nonce_is_next(call: &Call, write: &Write) -> Result<()
         let chain = call.chain().await?;
         Ok(chain.pool().free_nonce(sender, chain.nonce(sender)?))
     };
-    let mut next = with_facts(call, None, read).await?;
+    let mut next = with_facts(call, read).await?;
     if nonce <= next {
         return Ok(());
     }
     let mut blocks = new_blocks(call);
     let mut deadline = call.node.host.sleep(GRACE);
     loop {
-        let before = std::mem::replace(&mut next, with_facts(call, None, read).await?);
+        let before = std::mem::replace(&mut next, with_facts(call, read).await?);
         if nonce <= next {
             return Ok(());
         }

@@ -138,7 +138,7 @@ impl Search<'_> {
     async fn own(&self, params: &Value) -> RpcResult {
         let params = params.to_string();
         let read = |call: Call| self.method.call(call, Some(&params));
-        with_facts(self.call, None, read).await
+        with_facts(self.call, read).await
     }
 
     /// Searches the blocks up to the fork block.
@@ -222,7 +222,7 @@ impl Search<'_> {
             let read = move |state: &dyn StateRead| Ok(state.account(address)?);
             call.read_state(Some(block), read).await
         };
-        Ok(with_facts(self.call, None, read).await?.unwrap_or_default())
+        Ok(with_facts(self.call, read).await?.unwrap_or_default())
     }
 
     /// Asks the upstream node for the nonce and the code of an account at the fork block.

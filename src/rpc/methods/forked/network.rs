@@ -7,7 +7,7 @@ use crate::{
 use alloy::primitives::U64;
 use praline_chain::{
     ForkPoint, RetryInput,
-    facts::{MissingFacts, Speculation},
+    facts::{Certainty, MissingFacts, Speculation},
     view::View,
 };
 use serde::Deserialize;
@@ -16,11 +16,9 @@ use serde_json::{Value, json};
 /// The maximum number of rounds without progress. A fetch shared with another call may end early, but not repeatedly.
 const REPEATS_MAX: usize = 8;
 
-/// Retries a read, fetching its missing facts in between, until none is missing. `hint` is a call (a JSON object) that
-/// reads the same state, used for prefetching.
+/// Retries a read, fetching its missing facts in between, until none is missing.
 pub(crate) async fn with_facts<T, F: Future<Output = Result<T, RpcError>>>(
     call: &Call,
-    hint: Option<String>,
     read: impl Fn(Call) -> F,
 ) -> Result<T, RpcError> {
     let limit = call.node.limits.fork_facts(call.group());
@@ -41,6 +39,11 @@ pub(crate) async fn with_facts<T, F: Future<Output = Result<T, RpcError>>>(
         if repeats > REPEATS_MAX {
             break RpcError::server(format!("cannot read {} as it was at that block", keys[0]));
         }
+        if speculation.is_worth_comparing(&keys) {
+            let control = MissingFacts::with_other_guesses();
+            drop(read(call.collecting(&control, retry.as_ref())).await);
+            speculation.compare(&keys, &control.take());
+        }
         let Some(round) = speculation.next_round(&keys) else {
             break RpcError::server(format!(
                 "the call needs more new accounts and slots of the live network, and one call may fetch {limit}; split it \
@@ -49,7 +52,7 @@ pub(crate) async fn with_facts<T, F: Future<Output = Result<T, RpcError>>>(
         };
         last = keys;
         let _turn = call.upstream_turn().await;
-        if let Err(error) = call.backend.fetch_facts(round, hint.clone()).await {
+        if let Err(error) = call.backend.fetch_facts(round, Certainty::Guessed).await {
             break error.into();
         }
 

@@ -100,10 +100,6 @@ impl Upstream for Network {
         ready(Ok(facts)).boxed()
     }
 
-    fn access_list(&self, _: ForkPoint, _: String) -> BoxFuture<'_, Vec<FactKey>> {
-        ready(Vec::new()).boxed()
-    }
-
     fn call(&self, _: ForkPoint, _: String, _: String) -> Reply<'_, String> {
         ready(Err(UpstreamError::NoUrl)).boxed()
     }

@@ -44,12 +44,6 @@ async fn dependent_reads_have_no_limit_of_depth() {
     }
     origin.call("evm_mine", json!([])).await;
     let proxy = Proxy::start(network_port, Duration::ZERO).await;
-    proxy.rule(|request| {
-        if request.has("eth_createAccessList") {
-            return request.respond(|call| refusal(call, "no such method"));
-        }
-        Delivery::Passed(Duration::ZERO)
-    });
     let (forked, port) = program(
         dir.path(),
         "1",
@@ -84,41 +78,6 @@ async fn dependent_reads_have_no_limit_of_depth() {
         calls.any(|call| call["params"][1] == last)
     });
     assert!(is_read.await, "the list is not read");
-    stop(forked).await;
-    stop(network).await;
-}
-
-/// geth charges its gas cap in `eth_createAccessList`, and dev accounts own nothing on an upstream network.
-#[tokio::test]
-async fn reads_are_predicted_where_the_prediction_costs_fees() {
-    let dir = tempfile::tempdir().unwrap();
-    let (network, network_port) = start_upstream(dir.path()).await;
-    let proxy = Proxy::start(network_port, Duration::ZERO).await;
-    proxy.rule(|request| {
-        // The length of a quantity of more than 1,000 ether.
-        let is_rich = |call: &Value| {
-            call["params"][2][FIRST]["balance"]
-                .as_str()
-                .is_some_and(|quantity| quantity.len() > 20)
-        };
-        if request.has("eth_createAccessList") && !request.calls.iter().any(is_rich) {
-            return request
-                .respond(|call| refusal(call, "insufficient funds for gas * price + value"));
-        }
-        Delivery::Passed(Duration::ZERO)
-    });
-    let (forked, port) = program(
-        dir.path(),
-        "1",
-        &["--ephemeral", "--fork-url", &proxy.url()],
-    )
-    .await;
-    assert_eq!(proxy.seen().len(), 2);
-    let call = json!([{"from": FIRST, "to": CONTRACTS[0]}]);
-    let sum = Chain::at(network_port).await.sum().await;
-    assert_eq!(Chain::at(port).await.call("eth_call", call).await, sum);
-    // One request finds out whether the provider has `eth_getStorageValues`.
-    assert_eq!(proxy.seen().len(), 3 + 1);
     stop(forked).await;
     stop(network).await;
 }
