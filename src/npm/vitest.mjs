@@ -53,8 +53,8 @@ async function runningNode() {
   if (!RPC_URL) return undefined;
   const body = JSON.stringify({ jsonrpc: '2.0', id: 1, method: 'web3_clientVersion', params: [] });
   /** @type {any} */
-  const answer = await fetch(RPC_URL, { method: 'POST', body, signal: AbortSignal.timeout(PROBE_LIMIT_MS) })
-    .then((response) => (response.ok ? response.json() : { problem: `status ${response.status}` }))
+  const answer = await post(RPC_URL, body, PROBE_LIMIT_MS)
+    .then(({ status, text }) => (status === 200 ? JSON.parse(text) : { problem: `status ${status}` }))
     .catch(() => ({ problem: 'no answer' }));
   if (/\bpraline\//i.test(answer?.result)) return RPC_URL;
   console.warn(`praline: starting a new node, because no Praline answers at RPC_URL (${answer?.problem ?? 'another client'})`);

@@ -13,6 +13,11 @@ const { openWebSocket } = require('./websocket.cjs');
 
 /** The time that a node gets to confirm the end of a WebSocket. */
 const CLOSE_LIMIT_MS = 1000;
+/**
+ * Node's default agent may use the proxy that the environment names. A node of this package speaks
+ * plain HTTP, and its URL is a secret, so only HTTPS may go there.
+ */
+const DIRECT = new http.Agent({ keepAlive: true, timeout: 5000 });
 
 /** @type {(options: {url: string, origin: string}, emit: Emit) => Commands} */
 function socket(options, emit) {
@@ -46,12 +51,15 @@ const textOf = (message) =>
     message.on('end', () => resolve(text)).on('error', reject);
   });
 
-/** @type {(options: {url: string, body: string}, emit: Emit) => Commands} */
-function post({ url, body }, emit) {
-  const { request } = url.startsWith('https:') ? require('node:https') : http;
+/** @type {(options: {url: string, body: string, limitMs?: number}, emit: Emit) => Commands} */
+function post({ url, body, limitMs }, emit) {
+  const isSecure = url.startsWith('https:');
+  const { request } = isSecure ? require('node:https') : http;
+  const agent = isSecure ? undefined : DIRECT;
   /** @type {Promise<http.IncomingMessage>} */
   const answered = new Promise((resolve, reject) => {
-    request(url, { method: 'POST' }, resolve).on('error', reject).end(body);
+    const signal = limitMs === undefined ? undefined : AbortSignal.timeout(limitMs);
+    request(url, { method: 'POST', agent, signal }, resolve).on('error', reject).end(body);
   });
   answered
     .then(async (answer) =>

@@ -104,13 +104,16 @@ const socketInThread = (options, listeners) => new Job('socket', options, listen
 
 /**
  * Sends an HTTP request.
- * @type {(url: string | URL, body: string) => Promise<{status: number, text: string}>}
+ * @param {string | URL} url
+ * @param {string} body
+ * @param {number} [limitMs] the time for the response; by default there is no limit
+ * @returns {Promise<{status: number, text: string}>}
  */
-function post(url, body) {
+function post(url, body, limitMs) {
   return new Promise((resolve, reject) => {
     const end = (/** @type {string} */ reason) =>
       reject(new Error(`praline: no answer from ${new URL(url).host}: ${reason}`));
-    new Job('post', { url: String(url), body }, { response: resolve, end });
+    new Job('post', { url: String(url), body, limitMs }, { response: resolve, end });
   });
 }
 
