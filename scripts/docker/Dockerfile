@@ -23,7 +23,6 @@ WORKDIR /praline
 COPY Cargo.toml Cargo.lock LICENSE-* ./
 COPY src src
 COPY benches benches
-COPY tests/released tests/released
 COPY chain-config chain-config
 COPY scripts scripts
 ARG TARGETARCH
@@ -38,9 +37,10 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry \
     && cp LICENSE-* /out/licenses
 
 # The last stage runs nothing, so an image for another processor needs no emulator.
+# A new volume gets the owner of the directory at which it is first mounted, as by compose.yaml.
 FROM --platform=$BUILDPLATFORM debian:bookworm-slim AS user
 RUN useradd --system --uid 10001 --user-group --home-dir /data --shell /usr/sbin/nologin praline \
-    && mkdir --parents /empty/data
+    && mkdir --parents /empty/data /empty/volumes/1 /empty/volumes/2 /empty/volumes/3
 
 FROM debian:bookworm-slim
 COPY --from=user /etc/passwd /etc/group /etc/

@@ -5,7 +5,8 @@
 #   docker compose -f scripts/docker/compose.yaml up --wait node1  node1 returns and catches up
 #   docker compose -f scripts/docker/compose.yaml exec node1 praline member list --url http://127.0.0.1:8545
 #
-# The RPC ports are 8545, 8546 and 8547 of this machine. All three nodes read cluster.toml beside this file.
+# The RPC ports are 8545, 8546 and 8547 of this machine. The service `keys` gives each node a copy of
+# cluster.toml beside this file, in which it has replaced the published key pairs with new ones.
 
 name: praline
 
@@ -13,32 +14,47 @@ x-node: &node
   image: praline
   pull_policy: never
   restart: unless-stopped
-  configs:
-    - source: cluster
-      target: /etc/praline/cluster.toml
+  depends_on:
+    keys:
+      condition: service_completed_successfully
 
 services:
-  node1:
-    <<: *node
+  keys:
+    image: praline
+    pull_policy: never
     # One service builds the image: concurrent builds of one tag can fail.
     build:
       context: ../..
       dockerfile: scripts/docker/Dockerfile
-    command: ["node", "--config", "/etc/praline/cluster.toml", "--node", "node1", "--data-dir", "/data", "--peer-host", "0.0.0.0"]
+    entrypoint: ["sh", "/etc/praline/keys.sh", "/etc/praline/cluster.toml", "/volumes/1", "/volumes/2", "/volumes/3"]
+    healthcheck:
+      disable: true
+    configs:
+      - source: cluster
+        target: /etc/praline/cluster.toml
+      - source: keys
+        target: /etc/praline/keys.sh
+    volumes:
+      - node1:/volumes/1
+      - node2:/volumes/2
+      - node3:/volumes/3
+  node1:
+    <<: *node
+    command: ["node", "--config", "/data/cluster.toml", "--node", "node1", "--data-dir", "/data", "--peer-host", "0.0.0.0"]
     ports:
       - "127.0.0.1:8545:8545"
     volumes:
       - node1:/data
   node2:
     <<: *node
-    command: ["node", "--config", "/etc/praline/cluster.toml", "--node", "node2", "--data-dir", "/data", "--peer-host", "0.0.0.0"]
+    command: ["node", "--config", "/data/cluster.toml", "--node", "node2", "--data-dir", "/data", "--peer-host", "0.0.0.0"]
     ports:
       - "127.0.0.1:8546:8545"
     volumes:
       - node2:/data
   node3:
     <<: *node
-    command: ["node", "--config", "/etc/praline/cluster.toml", "--node", "node3", "--data-dir", "/data", "--peer-host", "0.0.0.0"]
+    command: ["node", "--config", "/data/cluster.toml", "--node", "node3", "--data-dir", "/data", "--peer-host", "0.0.0.0"]
     ports:
       - "127.0.0.1:8547:8545"
     volumes:
@@ -47,6 +63,8 @@ services:
 configs:
   cluster:
     file: cluster.toml
+  keys:
+    file: keys.sh
 
 volumes:
   node1:
