@@ -9,7 +9,7 @@ pub use praline_chain_core::{
     ForkBase, ForkChoices, ForkConfig, ForkConfigs, ForkPoint, ForkRecord, Head, LaterCheats,
     LiveAnswers, LiveError, LiveNetwork, Payload, PayloadAttributes, Positions, REORG_DEPTH_MAX,
     Rejection, RewindError, RulesSource, SNAPSHOTS_MAX, genesis_parts, hardfork_at, node_limits,
-    own_precompiles_of, without_plain_keys,
+    own_precompiles_of, with_suspended_tokens, without_plain_keys,
 };
 pub use praline_chain_core::{
     appendix, audit, block, cancel, chaos, command, facts, finality, history, import, keyring, kv,

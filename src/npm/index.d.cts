@@ -162,7 +162,7 @@ export interface WalletOptions {
   accountKeysPath?: string;
   /** Whether the dev accounts start locked, except for `unlockedAccounts`. */
   lock?: boolean;
-  /** No effect. */
+  /** Must be empty, because dev accounts have no passphrase. */
   passphrase?: string;
 }
 

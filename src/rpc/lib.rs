@@ -67,8 +67,8 @@ pub use protocol::{
 };
 #[cfg(feature = "server")]
 pub use server::{
-    PageFile, RpcServer,
-    config::{Allowed, Listen, RpcConfig, ServerConfig, parse_host},
+    Origins, Owner, OwnerHint, PageFile, RpcServer,
+    config::{Hosts, Listen, RpcConfig, ServerConfig, parse_host},
     page_files,
     reasons::failure_reason,
     reports::Reports,

@@ -3,7 +3,7 @@
 #![cfg_attr(not(test), allow(dead_code))] // the fuzz targets need some of it
 
 use crate::{
-    Allowed, Limits, Listen, Print, RpcConfig, RpcServer,
+    Limits, Listen, Print, RpcConfig, RpcServer,
     context::{Context, node::Node, report::printer::ExecutionPrinter},
     endpoint::urls::Urls,
     server::{IsLocal, Tokio},
@@ -134,6 +134,9 @@ pub(crate) fn urls_of(node: Node) -> (TestCluster, Arc<Urls>) {
     (cluster, Urls::new(node, main))
 }
 
+/// The secret with which [`Servers::call`] acts as the owner of restricted servers.
+pub(crate) const OWNER_SECRET: &str = "owner";
+
 /// Three nodes of a chain with their servers. The log is a list in memory.
 pub(crate) struct Servers {
     /// The nodes behind the servers.
@@ -149,16 +152,12 @@ pub(crate) struct Servers {
 impl Servers {
     /// Starts the servers.
     pub(crate) async fn start() -> Self {
-        Self::with(Limits::default(), Allowed::Any).await
+        Self::with(Limits::default()).await
     }
 
-    /// Starts the servers with limits and origins.
-    pub(crate) async fn with(limits: Limits, origins: Allowed) -> Self {
-        Self::configured(|config, _| {
-            config.limits = limits.clone();
-            config.origins = origins.clone();
-        })
-        .await
+    /// Starts the servers with these limits.
+    pub(crate) async fn with(limits: Limits) -> Self {
+        Self::configured(|config, _| config.limits = limits.clone()).await
     }
 
     /// Starts the servers with changed configs.
@@ -200,6 +199,14 @@ impl Servers {
             let print = move |line: &str| said.lock().unwrap().push((index + 1, line.to_owned()));
             let mut config = RpcConfig {
                 console: Some(Print(Arc::new(print))),
+                anonymous: Some(crate::Anonymous::Cheat),
+                owner: Some(crate::Owner::new(
+                    OWNER_SECRET,
+                    crate::OwnerHint {
+                        user: None,
+                        file: "owner.json".into(),
+                    },
+                )),
                 ..RpcConfig::new(Listen::Address(([127, 0, 0, 1], 0).into()))
             };
             change(&mut config, index + 1);
@@ -263,7 +270,7 @@ impl Servers {
     pub(crate) async fn post(&self, node: usize, body: &str) -> String {
         let length = body.len();
         let request = format!(
-            "POST / HTTP/1.1\r\nhost: x\r\nconnection: close\r\ncontent-length: {length}\r\n\r\n{body}"
+            "POST / HTTP/1.1\r\nhost: x\r\nsec-praline-owner: {OWNER_SECRET}\r\nconnection: close\r\ncontent-length: {length}\r\n\r\n{body}"
         );
         let (status, _, body) = self.http(node, &request).await;
         assert_eq!(status, 200);

@@ -376,7 +376,12 @@ async fn a_set_of_branches_is_made_moved_reset_and_deleted_as_one() {
 #[tokio::test]
 async fn a_token_for_some_chains_reaches_nothing_else() {
     let dir = tempfile::tempdir().unwrap();
-    let mut node = Running::start(dir.path(), 3, &["--chains=7", "--data-dir=data"]).await;
+    let mut node = Running::start(
+        dir.path(),
+        3,
+        &["--chains=7", "--data-dir=data", "--anonymous=cheat"],
+    )
+    .await;
     let url = format!("--url=http://127.0.0.1:{}", node.port);
     let create = async |role| {
         run(
@@ -392,7 +397,7 @@ async fn a_token_for_some_chains_reaches_nothing_else() {
     node.ask("branch_create", json!([{"name": "x"}])).await;
     node.kill().await;
 
-    let mut node = Running::start(dir.path(), 3, &["--data-dir=data"]).await;
+    let mut node = Running::start(dir.path(), 3, &["--data-dir=data", "--anonymous=cheat"]).await;
     let url = format!("--url=http://127.0.0.1:{}{token}", node.port + 1);
     let told = run(dir.path(), ["status", &url]).await;
     assert!(told.stderr.contains("refuses"), "{}", told.stderr);

@@ -66,6 +66,8 @@ pub(crate) struct Node {
     /// A program that starts the node's program, and additional flags for the node.
     through: (Vec<String>, Vec<String>),
     idle: Mutex<Vec<(Connection, Instant)>>,
+    /// The header that proves ownership of a restricted node.
+    owner: Option<String>,
 }
 
 /// Nodes that share a config. Dropping it ends their processes.
@@ -400,6 +402,7 @@ impl Node {
             program: None,
             through: Default::default(),
             idle: Mutex::default(),
+            owner: None,
         }
     }
 
@@ -438,6 +441,24 @@ impl Node {
     pub(crate) fn reach(&mut self, rpc: SocketAddr) {
         self.rpc = rpc;
         self.idle = Mutex::default();
+    }
+
+    /// Lets the calls to this running node have the owner's rights, even if it is restricted.
+    pub(crate) async fn act_as_owner(&mut self) {
+        self.owner = self.owner_header().await;
+        self.idle = Mutex::default();
+    }
+
+    /// Returns the header with which Praline's commands act as the owner, if the node is
+    /// restricted.
+    pub(crate) async fn owner_header(&self) -> Option<String> {
+        let hint = super::raw_request(self.rpc.port(), "GET /healthz?owner", "", "").await;
+        let hint: Value = serde_json::from_str(&hint.body).ok()?;
+        let file: Value = serde_json::from_slice(&fs::read(hint["file"].as_str()?).ok()?).ok()?;
+        Some(format!(
+            "Sec-Praline-Owner: {}",
+            file["ownerSecret"].as_str()?
+        ))
     }
 
     /// Starts the node again, and waits until the RPC server listens.
@@ -493,6 +514,9 @@ impl Node {
         let mut connection = match idle {
             // A node closes a connection that has been idle for long.
             Some((connection, since)) if since.elapsed().as_secs() < 20 => connection,
+            _ if let Some(owner) = &self.owner => {
+                Connection::open(self.rpc).await?.with_header(owner)
+            }
             _ => Connection::open(self.rpc).await?,
         };
         let response = connection.call(method, params).await;

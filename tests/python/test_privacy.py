@@ -42,7 +42,8 @@ def test_a_caller_may_open_the_node():
     with socket.create_server(("127.0.0.1", 0)) as free:
         port = free.getsockname()[1]
     with PralineProvider(port=port):
-        assert status(f"http://127.0.0.1:{port}", Origin=PAGE) == 200
+        url = f"http://127.0.0.1:{port}"
+        assert [status(url, Origin=page) for page in ("http://localhost:3000", PAGE)] == [200, 403]
 
 
 def test_the_process_list_has_no_secret(monkeypatch):

@@ -74,7 +74,7 @@ pub use rejection::Rejection;
 pub use replication::{
     appendix,
     apply::{AdvancedChain, Applied, ApplyError},
-    checkpoint::{CheckpointError, CheckpointSummary, without_plain_keys},
+    checkpoint::{CheckpointError, CheckpointSummary, with_suspended_tokens, without_plain_keys},
     divergence::Divergence,
     footprint::Footprint,
     kv,

@@ -32,10 +32,9 @@ use std::{
     time::Duration,
 };
 
-/// The version of this protocol, raised with each feature that all members must understand. Release 9bdc5ad
-/// announces none, which counts as 0. Release 5780f8d announces 1, version 0.2.0 announces 2, 0.3.0 announces 3,
-/// 0.4.0 announces 4, and each later version one more.
-pub(crate) const PROTOCOL: u32 = 7;
+/// The version of this protocol, raised with each feature that all members must understand.
+/// `chain/core/command/protocol.rs` lists the releases.
+pub(crate) const PROTOCOL: u32 = 8;
 /// The timeout of a [`Probe`].
 pub(crate) const PROBE_TIMEOUT: Duration = Duration::from_millis(500);
 

@@ -70,6 +70,8 @@ class NodeProcess {
     this.isStopping = false;
     this.dumps = args.some((word) => /^--(state|dump-state|fork-facts|coverage|gas-report)(=|$)/.test(word));
     const { args: arguments_, variables } = splitSecrets(accountsFile ? [...args, '--config-out', accountsFile] : args);
+    // The node then treats their keys as test keys, like those on its command line.
+    variables.PRALINE_OPTION_VARIABLES = Object.keys(variables).join();
     if (path) variables.PRALINE_RPC_ENDPOINT = path;
     const environment = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('PRALINE_')));
     this.child = spawn(binary(), [...arguments_, '--color', 'never'], {

@@ -275,7 +275,7 @@ function readOptions(options, { defaults = () => ({}), isCluster = false } = {})
       flat.delete(option);
       continue;
     }
-    if (entry.refused) throw new OptionError(option, entry.refused);
+    if (entry.refused && String(value) !== entry.unless) throw new OptionError(option, entry.refused);
     if (entry.ignored && String(value) !== entry.unless) warnOnce(option, entry.ignored);
     local[name] = value;
     if (!entry.keys && !entry.argument) continue;

@@ -3,6 +3,7 @@
 //! *Invariants.* A URL may hold a token, so no redirect is followed, and only HTTPS goes through a proxy. No error
 //! message of this module shows a token.
 
+use super::owner::Standing;
 use jsonrpsee::{
     core::{
         ClientError,
@@ -13,11 +14,15 @@ use jsonrpsee::{
     types::ErrorObjectOwned,
 };
 use praline_chain::tokens::hide;
+use praline_rpc::UNAUTHORIZED;
 use praline_types::is_loopback_host;
-use reqwest::{Client, Response, StatusCode, Url, header::CONTENT_TYPE, redirect::Policy};
+use reqwest::{
+    Client, RequestBuilder, Response, StatusCode, Url, header::CONTENT_TYPE, redirect::Policy,
+};
 use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::{Value, json, value::RawValue};
 use std::{error::Error, fmt, io, iter::successors, time::Duration};
+use tokio::sync::OnceCell;
 
 /// The timeout of quick calls; a slower node counts as down.
 pub(super) const QUICK: Duration = Duration::from_secs(2);
@@ -81,11 +86,10 @@ impl CallError {
         let said = said.filter(|text| !text.is_empty() && !text.starts_with('<'));
         let message = match status.as_u16() {
             300..=399 => "it redirects; name the final URL, which may begin with https://",
+            _ if let Some(said) = &said => said,
             401 => "it needs a valid token, as in http://HOST:PORT/t/TOKEN",
             502..=504 => "the node is not ready, or its proxy does not reach it",
-            _ => said
-                .as_deref()
-                .unwrap_or("it does not serve this client at this path"),
+            _ => "it does not serve this client at this path",
         };
         Self::Refused {
             status: status.as_u16(),
@@ -122,6 +126,8 @@ pub(super) struct Node {
     url: Url,
     /// The timeout of each call.
     limit: Duration,
+    /// Found before the first request.
+    standing: OnceCell<Standing>,
 }
 
 /// A response of JSON-RPC.
@@ -154,7 +160,38 @@ impl Node {
     /// Creates the client for `http://host:port/path` or `https://host/path`.
     pub(super) fn new(url: &str, limit: Duration) -> Result<Self, CallError> {
         let (http, url) = connector(url)?;
-        Ok(Self { http, url, limit })
+        Ok(Self {
+            http,
+            url,
+            limit,
+            standing: OnceCell::new(),
+        })
+    }
+
+    async fn standing(&self) -> &Standing {
+        let find = || Standing::at(&self.http, &self.url);
+        self.standing.get_or_init(find).await
+    }
+
+    /// Sends a request, as the node's owner if possible. A status other than success is an error.
+    async fn send(&self, request: RequestBuilder) -> Result<Response, CallError> {
+        let standing = self.standing().await;
+        let response = request.headers(standing.headers.clone()).send().await?;
+        let status = response.status();
+        if status.is_success() {
+            return Ok(response);
+        }
+
+        let body = body(response, ERROR_BODY_BYTES_MAX).await;
+        let mut error = CallError::of_status(status, &body.unwrap_or_default());
+        if let CallError::Refused {
+            status: 401 | 403,
+            message,
+        } = &mut error
+        {
+            *message = [message.trim_end_matches('.'), &standing.advice].concat();
+        }
+        Err(error)
     }
 
     /// Calls a method without a typed form. `params` is a list.
@@ -168,13 +205,7 @@ impl Node {
         let exchange = async {
             let request = self.http.post(self.url.clone()).body(message.to_string());
             let request = request.header(CONTENT_TYPE, "application/json");
-            let response = request.send().await?;
-            let status = response.status();
-            if !status.is_success() {
-                let body = body(response, ERROR_BODY_BYTES_MAX).await;
-                return Err(CallError::of_status(status, &body.unwrap_or_default()));
-            }
-            body(response, MESSAGE_BYTES_MAX).await
+            body(self.send(request).await?, MESSAGE_BYTES_MAX).await
         };
         let body = tokio::time::timeout(self.limit, exchange).await;
         let body = body.unwrap_or(Err(CallError::Timeout(self.limit.as_secs())));
@@ -190,7 +221,14 @@ impl Node {
         let mut message = message(method, params.as_deref())?;
         message["id"] = 0.into();
         let Envelope { result, error, .. } = serde_json::from_slice(&self.post(message).await?)?;
-        Ok(error.map_or_else(|| Ok(result.unwrap_or_default()), Err))
+        Ok(match error {
+            Some(error) if error.code() == UNAUTHORIZED => {
+                let message = [error.message(), &self.standing().await.advice].concat();
+                Err(ErrorObjectOwned::owned(UNAUTHORIZED, message, error.data()))
+            }
+            Some(error) => Err(error),
+            None => Ok(result.unwrap_or_default()),
+        })
     }
 }
 
@@ -285,26 +323,11 @@ pub(super) async fn call<T: DeserializeOwned>(
 
 /// Requests a resource of any length; `page` follows the path of the URL.
 pub(super) async fn download(url: &str, page: &str) -> Result<Response, CallError> {
-    let Node { http, mut url, .. } = Node::new(url, LONG)?;
-    let path = format!("{}{page}", url.path().trim_end_matches('/'));
-    url.set_path(&path);
-    let response = tokio::time::timeout(LONG, http.get(url).send()).await;
-    let response = response.map_err(|_| CallError::Timeout(LONG.as_secs()))??;
-    let status = response.status();
-    if status.is_success() {
-        return Ok(response);
-    }
-    let body = body(response, ERROR_BODY_BYTES_MAX)
-        .await
-        .unwrap_or_default();
-    let text = hide(String::from_utf8_lossy(&body).trim());
-    if text.is_empty() || text.starts_with(['<', '{']) {
-        return Err(CallError::of_status(status, &body));
-    }
-    Err(CallError::Refused {
-        status: status.as_u16(),
-        message: text,
-    })
+    let node = Node::new(url, LONG)?;
+    let mut url = node.url.clone();
+    url.set_path(&format!("{}{page}", node.url.path().trim_end_matches('/')));
+    let response = tokio::time::timeout(LONG, node.send(node.http.get(url))).await;
+    response.unwrap_or(Err(CallError::Timeout(LONG.as_secs())))
 }
 
 /// Reads a body of at most `bytes_max` bytes.

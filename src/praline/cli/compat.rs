@@ -106,7 +106,8 @@ static TABLE: LazyLock<Vec<CompatFlag>> = LazyLock::new(|| {
             Values::One
         };
         let verdict = match (option.refused, option.unless) {
-            (Some(reason), _) => Action::Refuse(reason),
+            (Some(reason), Some(value)) => Action::Only(value, reason),
+            (Some(reason), None) => Action::Refuse(reason),
             (None, Some(value)) => Action::Unless(value, option.ignored?),
             (None, None) => Action::Warn(option.ignored?),
         };
@@ -122,6 +123,7 @@ pub(super) fn effects() -> impl Iterator<Item = (Vec<&'static str>, String, &'st
         let (effect, reason) = match flag.verdict {
             Action::Warn(reason) => ("a warning".to_owned(), reason),
             Action::Refuse(reason) => ("an error".to_owned(), reason),
+            Action::Only("", reason) => ("an error, unless it is empty".to_owned(), reason),
             Action::Only(value, reason) => (format!("an error, unless it is `{value}`"), reason),
             Action::Unless(value, reason) => (format!("a warning, unless it is `{value}`"), reason),
         };

@@ -225,12 +225,13 @@ async fn serve(
     let continued = chain.filter(|_| nodes.continues);
     Banner {
         config: nodes.config(),
+        own_keys: &nodes.config().own_keys,
         nodes: &nodes.rows,
         data: place,
         fork: fork.map(|fork| (fork, nodes.upstream_host())),
         continues_at: continued.map(|chain| chain.head().header.number),
     }
-    .print_with(
+    .print(
         &nodes.config().local,
         nodes.config().gateway,
         &nodes.configured_chains(),

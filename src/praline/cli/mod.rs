@@ -34,6 +34,7 @@ mod instances;
 mod keys;
 mod like;
 mod member;
+mod owner;
 mod project;
 mod publish;
 mod refresh;

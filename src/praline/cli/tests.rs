@@ -13,7 +13,7 @@ use super::{
 };
 use crate::config::{ClusterConfig, ColorChoice, ConfigError, Settings};
 use clap::{ArgMatches, FromArgMatches as _, error::ErrorKind};
-use praline_rpc::{Allowed, ErrorProfile, Listen};
+use praline_rpc::{ErrorProfile, Listen};
 use std::net::IpAddr;
 
 fn matched(words: &[&str]) -> Result<ArgMatches, clap::Error> {
@@ -406,13 +406,12 @@ fn further_settings_reach_the_chain_and_the_servers() {
     assert_eq!(chain.genesis.difficulty.to_string(), "7");
     assert_eq!(server.errors, ErrorProfile::Ganache);
     assert!(server.throw_on_transaction_failures);
-    let Allowed::Only(hosts) = server.names([]) else {
-        panic!("any host");
-    };
+    let hosts = server.names([]);
+    assert!(!hosts.accept("c.example"));
     assert!(
         ["localhost", "a.example", "b.example"]
             .iter()
-            .all(|host| hosts.iter().any(|bound| bound == host))
+            .all(|host| hosts.accept(host))
     );
     assert_eq!(server.rpc_endpoint.as_deref(), Some("/rpc"));
     assert!(!server.websockets && server.call_gas_limit == Some(1_000_000));
@@ -432,10 +431,8 @@ fn further_settings_reach_the_chain_and_the_servers() {
 
 #[test]
 fn host_names_are_checked_where_only_this_machine_can_connect() {
-    let takes = |words: &[&str], name: &str| match config_of(words).unwrap().server.names([]) {
-        Allowed::Any => true,
-        Allowed::Only(names) => names.iter().any(|allowed| allowed == name),
-    };
+    let takes = |words: &[&str], name| config_of(words).unwrap().server.names([]).accept(name);
+    assert!(takes(&[], "host.docker.internal") && takes(&[], "host.containers.internal"));
     assert!(takes(&[], "localhost") && !takes(&[], "x.example"));
     assert!(takes(&["--host", "0.0.0.0"], "x.example"));
     assert!(takes(&["--allowed-hosts", "*"], "x.example"));

@@ -1,4 +1,4 @@
-//! `praline token`: creates, lists and revokes the tokens of a running cluster.
+//! `praline token`: creates, lists, revokes and resumes the tokens of a running cluster.
 
 use super::{
     CliError,
@@ -20,6 +20,8 @@ struct Listed {
     name: String,
     role: String,
     only: Option<Vec<String>>,
+    #[serde(default)]
+    suspended: bool,
 }
 
 pub(super) fn run(action: &TokenAction, printer: &Printer) -> Result<(), CliError> {
@@ -34,10 +36,6 @@ async fn ask(action: &TokenAction, printer: &Printer) -> Result<(), RequestError
             only,
             node,
         } => {
-            if only.is_some() {
-                // An earlier version would ignore `only`, and grant all chains. It lacks this method.
-                call::<serde_json::Value>(&node.url, "chain_list", json!([])).await?;
-            }
             let params = json!([{"name": name, "role": role, "only": only}]);
             let Created { token } = call(&node.url, "cluster_createToken", params).await?;
             // The token is the whole output, so that a script can capture it.
@@ -51,7 +49,13 @@ async fn ask(action: &TokenAction, printer: &Printer) -> Result<(), RequestError
                 .map(|token| token.name.len())
                 .max()
                 .unwrap_or(0);
-            for Listed { name, role, only } in tokens {
+            for token in tokens {
+                let Listed {
+                    name,
+                    role,
+                    only,
+                    suspended,
+                } = token;
                 let (mut text, mut json) = (
                     format!("{name:width$}  {role}"),
                     json!({"name": name, "role": role}),
@@ -59,6 +63,10 @@ async fn ask(action: &TokenAction, printer: &Printer) -> Result<(), RequestError
                 if let Some(only) = only {
                     text.extend(["  only ", &only.join(",")]);
                     json["only"] = only.into();
+                }
+                if suspended {
+                    text.push_str("  suspended");
+                    json["suspended"] = true.into();
                 }
                 printer.text(text);
                 printer.json(&json);
@@ -68,6 +76,13 @@ async fn ask(action: &TokenAction, printer: &Printer) -> Result<(), RequestError
             call::<bool>(&node.url, "cluster_revokeToken", json!([name])).await?;
             printer.text(format!("Revoked the token `{name}`"));
             printer.json(&json!({"name": name, "revoked": true}));
+        }
+        TokenAction::Resume { names, node } => {
+            for name in names {
+                call::<bool>(&node.url, "cluster_resumeToken", json!([name])).await?;
+                printer.text(format!("Resumed the token `{name}`"));
+                printer.json(&json!({"name": name, "resumed": true}));
+            }
         }
     }
     Ok(())

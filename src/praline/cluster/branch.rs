@@ -1,6 +1,6 @@
 //! Branches: a chain for each test, from one cluster.
 
-use super::{Cluster, Error, Node};
+use super::{Cluster, Connector, Error, Node};
 use jsonrpsee::{core::client::ClientT as _, http_client::HttpClient, rpc_params};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -18,29 +18,35 @@ pub struct Branch {
     client: HttpClient,
     /// The client of its node's main chain.
     node: HttpClient,
+    connector: Connector,
 }
 
 impl Cluster {
     /// Makes a branch of the chain at the first running node.
     pub async fn branch(&self) -> Result<Branch, Error> {
-        Branch::create(self.any_running()?, None, false).await
+        Branch::create(self.any_running()?, &self.nodes[0].connector, None, false).await
     }
 
     /// Makes branches of the main chain and of all named chains at one moment; see [`Branch::chain_url`].
     pub async fn branch_chains(&self) -> Result<Branch, Error> {
-        Branch::create(self.any_running()?, None, true).await
+        Branch::create(self.any_running()?, &self.nodes[0].connector, None, true).await
     }
 }
 
 impl Node {
     /// Makes a branch of the chain, which ends when this node is killed.
     pub async fn branch(&self) -> Result<Branch, Error> {
-        Branch::create(&self.client, None, false).await
+        Branch::create(&self.client, &self.connector, None, false).await
     }
 }
 
 impl Branch {
-    async fn create(node: &HttpClient, from: Option<&str>, is_set: bool) -> Result<Self, Error> {
+    async fn create(
+        node: &HttpClient,
+        connector: &Connector,
+        from: Option<&str>,
+        is_set: bool,
+    ) -> Result<Self, Error> {
         #[derive(Deserialize)]
         struct Created {
             name: String,
@@ -51,9 +57,9 @@ impl Branch {
         let options = json!({ "from": from, "chains": is_set });
         let Created { name, url, chains } =
             node.request("branch_create", rpc_params![options]).await?;
-        let client = HttpClient::builder().max_response_size(u32::MAX);
         Ok(Self {
-            client: client.build(&url)?,
+            client: connector.client(&url)?,
+            connector: connector.clone(),
             name,
             url,
             chains,
@@ -88,7 +94,13 @@ impl Branch {
 
     /// Makes a branch of this one, which outlives it.
     pub async fn branch(&self) -> Result<Self, Error> {
-        Self::create(&self.node, Some(&self.name), !self.chains.is_empty()).await
+        Self::create(
+            &self.node,
+            &self.connector,
+            Some(&self.name),
+            !self.chains.is_empty(),
+        )
+        .await
     }
 
     /// Resets it to its state at creation. Its filters end, and its WebSockets are closed.

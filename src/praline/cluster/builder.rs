@@ -5,7 +5,6 @@ use crate::{
     config::{Config, Settings},
     node,
 };
-use jsonrpsee::http_client::HttpClient;
 use std::{fmt::Display, path::Path};
 
 /// The smallest cluster that tolerates the loss of one node.
@@ -118,9 +117,9 @@ impl Builder {
     pub async fn spawn(self) -> Result<Cluster, Error> {
         let (driver, started) = Driver::start(self.checked()?).await?;
         let nodes = started.rows.into_iter().map(|row| {
-            let client = HttpClient::builder().max_response_size(u32::MAX);
             Ok(Node {
-                client: client.build(format!("http://{}", row.rpc))?,
+                client: started.connector.client(&format!("http://{}", row.rpc))?,
+                connector: started.connector.clone(),
                 name: row.name,
                 address: row.rpc,
                 config: started.config.clone(),

@@ -1,6 +1,6 @@
 //! Runs the nodes of a [`super::Cluster`] on threads of their own, until it is dropped.
 
-use super::Error;
+use super::{Connector, Error};
 use crate::{
     config::Config,
     node::{Event, Members, Mnemonic, NodeError, Nodes, Requests, dir::data_dir::DataRoot, start},
@@ -29,6 +29,7 @@ pub(super) struct Started {
     pub(super) config: Config,
     pub(super) rows: Vec<NodeRow>,
     pub(super) running: watch::Receiver<Running>,
+    pub(super) connector: Connector,
 }
 
 /// The owner of the nodes.
@@ -123,6 +124,7 @@ async fn run(
     nodes.watch();
     let (changes, running) = watch::channel(methods_of(&nodes));
     let started = Started {
+        connector: Connector(nodes.owner_headers()),
         config: nodes.config().clone(),
         rows: nodes.rows.clone(),
         running,

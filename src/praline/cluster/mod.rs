@@ -77,6 +77,19 @@ pub struct Node {
     config: Config,
     running: watch::Receiver<Running>,
     client: HttpClient,
+    connector: Connector,
+}
+
+/// Makes the clients of a cluster, which have the owner's rights even if the cluster is restricted.
+#[derive(Clone, derive_more::Debug)]
+#[debug("Connector")]
+struct Connector(hyper::HeaderMap);
+
+impl Connector {
+    fn client(&self, url: &str) -> Result<HttpClient, ClientError> {
+        let builder = HttpClient::builder().max_response_size(u32::MAX);
+        builder.set_headers(self.0.clone()).build(url)
+    }
 }
 
 impl Cluster {

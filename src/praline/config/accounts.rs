@@ -10,7 +10,7 @@ use super::{
 };
 use alloy::primitives::{Address, B256, hex};
 use praline_chain::{
-    accounts::{DEFAULT_MNEMONIC, DEFAULT_PATH, DevAccount},
+    accounts::{AccountError, DEFAULT_MNEMONIC, DEFAULT_PATH, DevAccount},
     spec::{ChainSpec, GenesisAccount},
 };
 use std::collections::BTreeMap;
@@ -97,10 +97,9 @@ impl Accounts {
         };
         let accounts =
             derive(&wallet.mnemonic, &wallet.derivation_path, count as usize).map_err(|error| {
-                let name = if section.mnemonic.is_some() {
-                    "mnemonic"
-                } else {
-                    "derivation_path"
+                let name = match error {
+                    AccountError::Path(..) => "derivation_path",
+                    _ => "mnemonic",
                 };
                 origins.invalid(Key::of("accounts", name), Problem::Account(error))
             })?;
@@ -183,8 +182,7 @@ fn parse_account(text: &str) -> Result<DevAccount, Problem> {
         return Err(Problem::PrivateKeyLength(digits.chars().count()));
     }
     let mut key = B256::ZERO;
-    hex::decode_to_slice(digits, key.as_mut_slice())
-        .map_err(|_| Problem::Hex(digits.to_owned()))?;
+    hex::decode_to_slice(digits, key.as_mut_slice()).or(Err(Problem::SecretHex))?;
     Ok(DevAccount::from_key(key)?)
 }
 

@@ -11,6 +11,7 @@ use super::{
     values::{AccountAddress, Gas, GenesisTimestamp, Increment, SizeLimit, number},
 };
 use alloy::primitives::{Address, B64, B256, Bytes, U256};
+use praline_chain::accounts::DevAccount;
 use praline_chain::l2::Family;
 use praline_chain::spec::{
     AnvilGenesis, ChainSpec, DevOptions, EvmLimits, ForkSchedule, GenesisAccount, GenesisFile,
@@ -27,6 +28,8 @@ pub(super) struct Resolved {
     pub(super) genesis_time: GenesisTime,
     pub(super) wallet: Option<Wallet>,
     pub(super) genesis_source: Option<Arc<GenesisSource>>,
+    /// The dev accounts whose keys are in the genesis file.
+    pub(super) genesis_signers: Vec<DevAccount>,
 }
 
 /// Checks all settings that the members share.
@@ -59,7 +62,12 @@ pub(super) fn resolve(file: &File, origins: &Provenance<'_>) -> Result<Resolved,
             source.name
         ));
     }
+    let signers = match &origin {
+        Origin::Anvil(_, signers) => signers.clone(),
+        _ => Vec::new(),
+    };
     let mut resolved = resolve_from(origin, file, &accounts, origins)?;
+    resolved.genesis_signers = signers;
     resolved.genesis_source = Some(Arc::new(source));
     Ok(resolved)
 }
@@ -177,6 +185,7 @@ fn resolve_with(
     };
     Ok(Resolved {
         genesis_source: None,
+        genesis_signers: Vec::new(),
         spec,
         genesis_time,
         wallet: accounts.wallet.clone(),

@@ -120,6 +120,8 @@ pub enum Problem {
     PublicKeyLength(usize),
     #[error("`{0}` is not hex; use only the digits 0 to 9 and a to f")]
     Hex(String),
+    #[error("the key is not hex; use only the digits 0 to 9 and a to f")]
+    SecretHex,
     #[error("this is not a point of ed25519; make a pair with `praline keys`")]
     PublicKeyPoint,
     #[error(
@@ -177,6 +179,11 @@ pub enum Problem {
         "a failed transaction has either ganache's or Hardhat's error; remove one of the settings"
     )]
     TwoFailureStyles,
+    #[error(
+        "it only imitates ganache, so it needs `--like ganache`; to keep others from using the dev \
+         accounts, pass `--anonymous send`"
+    )]
+    Lock,
     #[error("the chain is either in memory or in `data_dir`; remove one of the settings")]
     TwoPlaces,
     #[error("the ports from {port} on do not suffice for {members} members; choose a lower one")]

@@ -74,7 +74,7 @@ pub fn parse_public_key(text: &str) -> Result<PublicKey, Problem> {
 pub fn parse_secret_key(text: &str) -> Result<SigningKey, Problem> {
     let text = text.trim();
     let digits = text.strip_prefix("0x").unwrap_or(text);
-    let refuse_digits = |_| Problem::Hex("…".to_owned());
+    let refuse_digits = |_| Problem::SecretHex;
     match digits.chars().count() {
         64 => {
             let mut seed = [0; 32];

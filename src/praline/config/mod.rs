@@ -20,6 +20,7 @@ mod identity;
 mod members;
 mod original;
 mod own;
+mod own_keys;
 pub(crate) mod owners;
 mod process;
 mod resolve;
@@ -40,6 +41,7 @@ pub use identity::{
     SecretSource, parse_public_key, parse_secret_key, public_key_of, read_key_file, write_key_file,
 };
 pub(crate) use own::Config;
+pub(crate) use own_keys::{OwnKeys, is_published, is_well_known};
 pub use praline_output::{append_private, create_private, open_private};
 pub use praline_replica::Reads;
 pub use praline_rpc::ServerConfig;
@@ -247,9 +249,8 @@ impl ClusterConfig {
     /// Creates the config of a member's server.
     pub fn serve_on(&self, listen: Listen) -> RpcConfig {
         let addresses = self.members.iter().map(|entry| &entry.member.rpc_address);
-        let own = addresses.filter_map(|address| split_address(address));
-        self.server
-            .serve_on(listen, own.map(|(name, _)| name.to_owned()))
+        let own = addresses.filter_map(|address| Some(split_address(address)?.0.to_owned()));
+        self.server.serve_on(listen, own.chain(machine_names()))
     }
 
     /// Returns the IPC path of a member, if the config has one.
@@ -393,6 +394,15 @@ impl ClusterConfig {
             .iter()
             .any(|member| matches!(member.secret, SecretSource::Generated(_)))
     }
+}
+
+/// Returns this machine's host name, also without its domain and as mDNS announces it.
+fn machine_names() -> Vec<String> {
+    let Ok(full) = whoami::fallible::hostname() else {
+        return Vec::new();
+    };
+    let short = full.split('.').next().unwrap_or_default();
+    vec![short.to_owned(), format!("{short}.local"), full]
 }
 
 fn digest(value: &impl serde::Serialize) -> B256 {

@@ -1,7 +1,7 @@
 //! The program's own config. [`ClusterConfig`] is released and cannot grow, so newer settings stand beside it here.
 
 use super::{
-    BUILTIN_CONFIG, ClusterConfig, ConfigError, DEFAULT_CONFIG_PATH, Settings,
+    BUILTIN_CONFIG, ClusterConfig, ConfigError, DEFAULT_CONFIG_PATH, OwnKeys, Settings,
     chains::ChainsConfig, document::Document, resolve::resolve, text,
 };
 use praline_chain::spec::{ChainSpec, LocalOptions};
@@ -22,8 +22,10 @@ pub(crate) struct Config {
     pub(crate) local: LocalOptions,
     /// The named chains, and the networks that they may fork.
     pub(crate) chains: ChainsConfig,
-    /// The indexes of the dev accounts that `--lock` locks on a new chain.
+    /// The indexes of the dev accounts that `--lock` locks.
     pub(crate) locked_accounts: Vec<usize>,
+    /// The keys that are not meant for tests.
+    pub(crate) own_keys: OwnKeys,
     /// The keys that the file and the flags set, without any default.
     #[debug(skip)]
     pub(super) written: Arc<toml::Table>,
@@ -174,6 +176,7 @@ impl From<ClusterConfig> for Config {
             cluster: Arc::new(cluster),
             chains: ChainsConfig::default(),
             locked_accounts: Vec::new(),
+            own_keys: OwnKeys::default(),
             written: Arc::default(),
             replaced_windows: Vec::new(),
             keeps_real_clock: false,

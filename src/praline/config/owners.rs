@@ -190,7 +190,7 @@ impl Config {
         let (server, mut values) = (&self.server, self.declaration().mentioned);
         // A written default equals a missing key.
         let resolved = json!({
-            "anonymous": server.anonymous, "cheats": server.cheats, "allow_remote_admin": server.allow_remote_admin,
+            "anonymous": server.anonymous.unwrap_or_default(), "cheats": server.cheats, "allow_remote_admin": server.allow_remote_admin,
             "allow_faults": server.allow_faults,
         });
         for (table, _, keys) in OWNERS.iter().filter(|(_, owner, _)| *owner == COMPARED) {

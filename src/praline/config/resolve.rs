@@ -1,7 +1,7 @@
 //! Converts a file to a checked config. The checks here need more than one value.
 
 use super::{
-    BUILTIN_CONFIG, ClusterConfig, Config, ConfigError, MemberConfig, Problem, Settings,
+    BUILTIN_CONFIG, ClusterConfig, Config, ConfigError, MemberConfig, OwnKeys, Problem, Settings,
     StorageConfig, Timing, accounts, chain, chains,
     document::{Document, Key},
     file::{ClusterSection, File, MeasureSection, MemberSection, StorageSection},
@@ -41,6 +41,7 @@ pub(super) fn resolve(
     let resolved = chain::resolve(&file, &origins)?;
     let chains = chains::resolve(&file, &resolved.spec, &origins)?;
     let locked_accounts = accounts::locked(&file.chain, &resolved.spec);
+    let own_keys = OwnKeys::of(&file, settings, &resolved);
     let mut local = LocalOptions::default();
     local.shares_seconds = Some(file.mining.share_timestamps);
     local.genesis_source = resolved.genesis_source;
@@ -58,6 +59,8 @@ pub(super) fn resolve(
         file.chain
             .gas_limit
             .take_if(|_| local.habits.is_of_older_release);
+    } else if file.chain.lock_accounts {
+        return Err(origins.invalid(Key::of("chain", "lock_accounts"), Problem::Lock));
     }
     if server.vm_errors_on_rpc_response && server.throw_on_transaction_failures {
         let key = Key::of("server", "throw_on_transaction_failures");
@@ -90,6 +93,7 @@ pub(super) fn resolve(
         local,
         chains,
         locked_accounts,
+        own_keys,
         written: Arc::new(written),
         replaced_windows: Vec::new(),
         keeps_real_clock: false,

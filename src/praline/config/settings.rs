@@ -22,6 +22,7 @@ struct Setting {
     /// `None` removes the key.
     value: Option<Value>,
     flag: &'static str,
+    is_from_environment: bool,
 }
 
 /// The keys with paths that are relative to the file.
@@ -66,7 +67,15 @@ impl Settings {
             name,
             value,
             flag,
+            is_from_environment: false,
         });
+    }
+
+    /// Notes that the keys which `flag` has set so far come from its environment variable.
+    pub(crate) fn mark_environment(&mut self, flag: &str) {
+        for setting in self.0.iter_mut().filter(|setting| setting.flag == flag) {
+            setting.is_from_environment = true;
+        }
     }
 
     /// Removes a key from the file, and keeps the value that another flag or a variable gives it.
@@ -104,22 +113,28 @@ impl Settings {
         self.set(key, Some(value), flag);
     }
 
+    /// Returns the setting that gives a key its value.
+    fn deciding(&self, key: &str) -> Option<&Setting> {
+        let key = key.split_once('.').unwrap_or((key, ""));
+        let mut settings = self.0.iter();
+        let last = settings.rfind(|setting| (setting.table, setting.name) == key)?;
+        last.value.is_some().then_some(last)
+    }
+
     /// Returns the value that a key gets.
     pub(crate) fn get(&self, key: &str) -> Option<&Value> {
-        let key = key.split_once('.').unwrap_or((key, ""));
-        let last = self
-            .0
-            .iter()
-            .rfind(|setting| (setting.table, setting.name) == key);
-        last?.value.as_ref()
+        self.deciding(key)?.value.as_ref()
     }
 
     /// Returns the flag that sets a key.
     pub(crate) fn flag_of(&self, key: &str) -> Option<&'static str> {
-        let key = key.split_once('.').unwrap_or((key, ""));
-        let mut settings = self.0.iter();
-        let last = settings.rfind(|setting| (setting.table, setting.name) == key)?;
-        last.value.as_ref().map(|_| last.flag)
+        Some(self.deciding(key)?.flag)
+    }
+
+    /// Returns whether the command line or a program's options set a key.
+    pub(super) fn is_argument(&self, key: &str) -> bool {
+        self.deciding(key)
+            .is_some_and(|setting| !setting.is_from_environment)
     }
 
     /// Reads a config that has only these keys.

@@ -21,6 +21,40 @@ pub enum NodeError {
         /// The reason.
         source: serde_json::Error,
     },
+    /// Other machines would get signatures of the user's own keys.
+    #[error(
+        "this node would sign for any machine that reaches it, with keys from the environment, a \
+         file or the stored chain; pass `--anonymous none`, `read` or `send` to require a token \
+         for that, or `--anonymous cheat` to allow it"
+    )]
+    OwnKeysExposed,
+    /// The chain's tokens would restrict no client.
+    #[error(
+        "this chain has tokens, which restrict nobody while clients can leave them out; pass \
+         `--anonymous none`, `read` or `send`, or `--anonymous cheat` to keep the chain open"
+    )]
+    TokensWithoutRole,
+    /// Anybody on the network could act as a member.
+    #[error(
+        "the key of {member} in {config} is published in Praline's repository, so a new cluster \
+         does not listen for peers on other machines; give each member a pair from `praline keys`. \
+         To rejoin a stored cluster after the loss of a disk, start the other members first"
+    )]
+    PublishedKey {
+        /// The name of the config.
+        config: String,
+        /// The first member with such a key.
+        member: String,
+    },
+    /// The accounts of `--lock` would stay open.
+    #[error("cannot lock the dev accounts: {0}")]
+    Lock(praline_replica::api::WriteError),
+    /// `lock_accounts` would have no effect.
+    #[error(
+        "`chain.lock_accounts` needs all members in one process; remove it, and pass `--anonymous \
+         send` to keep others from using the dev accounts"
+    )]
+    LockNeedsAll,
     /// The config.
     #[error(transparent)]
     Config(#[from] ConfigError),

@@ -24,6 +24,7 @@ mod no_peers;
 mod nodes;
 pub(crate) mod offline;
 mod output;
+mod owner;
 pub(crate) mod reports;
 mod retry;
 mod rpc_setup;
@@ -49,6 +50,7 @@ pub use offline::{chain_file, replay, restore, verify};
 pub use output::Output;
 pub(crate) use {
     nodes::{Event, Nodes, Requests},
+    owner::OwnerSecret,
     start::{Members, Mnemonic, settings::continues_first_rules, start},
 };
 // The paths of release 5780f8d.

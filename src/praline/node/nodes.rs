@@ -10,6 +10,7 @@ use super::{
     dump::{DumpFiles, Dumped},
     engine::EngineThread,
     listeners::{Listeners, PortChoice},
+    owner::OwnerFile,
     slot::Slot,
 };
 use crate::{
@@ -65,6 +66,8 @@ pub(super) struct Shared {
     pub(super) output: Output,
     pub(super) reporter: super::watch::SharedReporter,
     pub(super) client_memory: Option<Arc<praline_rpc::ClientMemory>>,
+    /// The file with the owner's secret, if the members are restricted.
+    pub(super) owner: Option<OwnerFile>,
     /// The location of the data, if this process runs all members.
     pub(super) root: Option<DataRoot>,
     /// `None` until the config has its final accounts.
@@ -135,6 +138,8 @@ impl Shared {
         }
         if let Some(setup) = &mut member.rpc_parts {
             setup.client_memory.clone_from(&self.client_memory);
+            setup.config.owner = self.owner.as_ref().map(OwnerFile::owner);
+            setup.config.has_own_keys = !self.config.own_keys.is_empty();
         }
         member.serve().await
     }
@@ -285,6 +290,12 @@ impl Nodes {
     /// Returns the config, with the ports that the system chose.
     pub(crate) fn config(&self) -> &Config {
         &self.shared.config
+    }
+
+    /// Returns the headers with which a request has the owner's rights.
+    pub(crate) fn owner_headers(&self) -> hyper::HeaderMap {
+        let owner = self.shared.owner.as_ref();
+        owner.map(|file| file.secret.headers()).unwrap_or_default()
     }
 
     /// Returns the running members.

@@ -5,9 +5,8 @@
 //! ID:` as the chain id, and the first `Listening on` as the address. prool waits for the latter.
 
 use super::artifacts::FoundArtifacts;
-use crate::config::ClusterConfig;
+use crate::config::{ClusterConfig, OwnKeys, is_well_known};
 use alloy::primitives::{Address, U256, utils::format_ether};
-use praline_chain::accounts::{DEFAULT_MNEMONIC, GANACHE_MNEMONIC};
 use praline_chain::{
     Fork,
     l2::Family,
@@ -57,9 +56,11 @@ pub struct NodeRow {
 
 /// The content of the banner.
 #[derive(Clone, Debug)]
-pub struct Banner<'a> {
+pub(crate) struct Banner<'a> {
     /// The config, with its final genesis time.
     pub config: &'a ClusterConfig,
+    /// The keys that must not be printed.
+    pub own_keys: &'a OwnKeys,
     /// The nodes of this process.
     pub nodes: &'a [NodeRow],
     /// Where the data is stored.
@@ -80,11 +81,7 @@ impl Banner<'_> {
     }
 
     /// Prints all of it in the printer's format.
-    pub fn print(&self, printer: &Printer) {
-        self.print_with(self.config.chain.local(), None, &[], printer);
-    }
-
-    pub(crate) fn print_with(
+    pub(crate) fn print(
         &self,
         local: &LocalOptions,
         gateway: Option<SocketAddr>,
@@ -207,12 +204,9 @@ impl Banner<'_> {
     /// Returns whether the node restricts roles, has a well-known mnemonic, and is reachable remotely or by a proxy.
     fn has_public_keys_behind_roles(&self) -> bool {
         let (server, wallet) = (&self.config.server, self.config.wallet.as_ref());
-        let is_reachable =
-            server.allowed_hosts.is_some() || server.host.iter().any(|host| !host.is_loopback());
-        let is_public = wallet.is_some_and(|wallet| {
-            [DEFAULT_MNEMONIC, GANACHE_MNEMONIC].contains(&&*wallet.mnemonic)
-        });
-        is_reachable && is_public && server.anonymous != Anonymous::Cheat
+        let is_reachable = server.allowed_hosts.is_some() || server.is_open();
+        let is_public = wallet.is_some_and(|wallet| is_well_known(&wallet.mnemonic));
+        is_reachable && is_public && server.is_restricted()
     }
 
     /// Returns everything before the advice on connecting.
@@ -225,7 +219,9 @@ impl Banner<'_> {
         self.accounts(&mut out, style);
         let mut fields = Vec::new();
         if let Some(wallet) = &self.config.wallet {
-            fields.push(("Mnemonic", wallet.mnemonic.clone()));
+            if !self.own_keys.has_phrase {
+                fields.push(("Mnemonic", wallet.mnemonic.clone()));
+            }
             fields.push(("Derivation path", wallet.derivation_path.clone()));
         }
         if style.is_piped() {
@@ -277,10 +273,13 @@ impl Banner<'_> {
         write_fields(&mut out, fields, 16);
         out.push('\n');
         if let (true, Some(node)) = (self.config.server.page, self.nodes.first()) {
+            let needs_token = self.config.server.anonymous == Some(Anonymous::None)
+                && self.config.server.rpc_endpoint.is_none();
             let _ = writeln!(
                 out,
-                "To look inside, open {} in a browser.",
-                style.mark(Mark::Address, self.url(node.rpc))
+                "To look inside, open {}{} in a browser.",
+                style.mark(Mark::Address, self.url(node.rpc)),
+                if needs_token { "/t/TOKEN" } else { "" },
             );
         }
         out
@@ -404,7 +403,12 @@ impl Banner<'_> {
         }
         section(out, style, "Private Keys");
         for (index, account) in spec.accounts.iter().enumerate() {
-            let _ = writeln!(out, "({index}) {}", style.mark(Mark::Faint, account.key));
+            if !self.own_keys.contains(account) {
+                let _ = writeln!(out, "({index}) {}", style.mark(Mark::Faint, account.key));
+            }
+        }
+        if !self.own_keys.is_empty() {
+            out.push_str("Keys from the environment, a file or the stored chain are not shown.\n");
         }
     }
 

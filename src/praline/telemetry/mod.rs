@@ -18,7 +18,8 @@ mod size;
 #[cfg(test)]
 mod tests;
 
-pub use banner::{Banner, DataPlace, NodeRow};
+pub(crate) use banner::Banner;
+pub use banner::{DataPlace, NodeRow};
 pub use config_out::{account_keys, config_out};
 pub use log::start_tracing;
 pub(crate) use notice::Notice;

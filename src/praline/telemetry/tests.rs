@@ -84,12 +84,13 @@ fn print_banner(format: Format) -> (String, String) {
     let (config, rows) = (config(), rows());
     Banner {
         config: &config,
+        own_keys: &crate::config::OwnKeys::default(),
         nodes: &rows,
         data: &DataPlace::Memory,
         fork: None,
         continues_at: None,
     }
-    .print(&printer);
+    .print(config.chain.local(), None, &[], &printer);
     printer.flush(Duration::from_secs(5));
     (stdout.text(), stderr.text())
 }
@@ -137,6 +138,7 @@ fn the_banner_has_accounts_keys_and_the_next_steps() {
     let (config, rows) = (config(), rows());
     let banner = Banner {
         config: &config,
+        own_keys: &crate::config::OwnKeys::default(),
         nodes: &rows,
         data: &DataPlace::Memory,
         fork: None,
@@ -461,6 +463,7 @@ fn the_banner_shows_the_directory_and_whether_the_chain_is_new() {
     for (continues_at, state) in [(None, "new chain"), (Some(5), "continues at block 5")] {
         let banner = Banner {
             config: &config,
+            own_keys: &crate::config::OwnKeys::default(),
             nodes: &rows,
             data: &data,
             fork: None,

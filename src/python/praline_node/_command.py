@@ -50,12 +50,14 @@ def command(options: Mapping[str, object], inherited: Collection[str] | None) ->
         for name, value in os.environ.items()
         if not name.startswith("PRALINE_") or applies(name.removeprefix("PRALINE_"))
     }
+    variables = {}
     for name, words in flags.items():
         if name in SECRETS and words and options[name] is not True:
-            environment[SECRETS[name]] = ",".join(word.partition("=")[2] for word in words)
+            variables[SECRETS[name]] = ",".join(word.partition("=")[2] for word in words)
         else:
             arguments += words
-    return arguments, environment
+    # The node then treats their keys as test keys, unlike those that it inherits.
+    return arguments, environment | variables | {"PRALINE_OPTION_VARIABLES": ",".join(variables)}
 
 
 def _flags(name: str, value: object) -> Iterator[str]:

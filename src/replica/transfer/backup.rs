@@ -26,7 +26,7 @@ use praline_chain::{
     archive::{Archive, ArchiveSnapshot, Nest, StoreError},
     catalogue::Catalogue,
     spec::ChainSpec,
-    without_plain_keys,
+    with_suspended_tokens, without_plain_keys,
 };
 use praline_consensus::AppliedState;
 use praline_types::{LogIndex, LogPosition, Term};
@@ -332,8 +332,8 @@ impl<R: Read> BackupReader<R> {
         &self.manifest
     }
 
-    /// Replaces the content of an archive with the backup's chain. `record` is the record of the consensus for this
-    /// node.
+    /// Replaces the content of an archive with the backup's chain, whose tokens it suspends.
+    /// `record` is the record of the consensus for this node.
     pub fn install(self, archive: &Archive, record: &[u8]) -> Result<(), BackupError> {
         let position = self.position();
         let record = record.to_vec();
@@ -341,11 +341,9 @@ impl<R: Read> BackupReader<R> {
         archive.install_canonical(chunks, move |checkpoint| {
             let (stored, _) = WireStored::decode(&checkpoint)
                 .map_err(|error| StoreError::DamagedSnapshot(error.to_string()))?;
-            Ok(WireStored::encoded(
-                Some(position),
-                record.clone(),
-                stored.chain.into(),
-            ))
+            let chain = with_suspended_tokens(&stored.chain)
+                .map_err(|error| StoreError::DamagedSnapshot(error.to_string()))?;
+            Ok(WireStored::encoded(Some(position), record.clone(), chain))
         })?;
         Ok(())
     }

@@ -5,6 +5,7 @@ use praline_chain::{
     Chain, ForkRecord, Rejection,
     command::{Extension, Intent, Outcome, Write},
     dump::{Dump, DumpError},
+    facts::Certainty,
     genesis_parts,
     history::History as _,
     load::{LoadPart, LoadStep, STEP_BYTES_MAX, parts},
@@ -268,7 +269,7 @@ async fn write_parts(
             .local()
             .missing_for_load(parts.iter().map(|part| &**part));
         if !missing.is_empty() {
-            backend.fetch_facts(missing, None).await?;
+            backend.fetch_facts(missing, Certainty::Exact).await?;
         }
     }
     for (done, part) in parts.iter().enumerate() {

@@ -1,14 +1,18 @@
 //! Defines which callers may call a method: each method needs a permission, and each caller has a role.
 //!
-//! A token determines the role. Without one, a program on the node's machine is an admin, and all other callers have
-//! the role set by `--anonymous`. By default a dev chain is as open as anvil: any client that reaches the port can use
-//! its accounts. Membership, leadership, faults, backups and private keys are reserved for programs that could also
-//! start the node. That excludes web pages, because any site can send requests to a loopback address.
-//! `docs/security.md` has the full table.
+//! A token determines the role. Without one, the node's owner is an admin, and all other callers
+//! have the role set by `--anonymous`. By default a dev chain is as open as anvil: any program that
+//! reaches the port can use its accounts, and any program on its machine is its owner. Membership,
+//! leadership, faults, backups and private keys are reserved for the owner. `docs/security.md` has
+//! the full table.
 
 use super::caller::Caller;
 use crate::protocol::error::RpcError;
 use praline_chain::tokens::Role;
+
+/// Ends the refusal of a client that has no token.
+pub(crate) const GET_A_TOKEN: &str =
+    "the user who runs the node creates one with `praline token create NAME --role ROLE`";
 
 /// The permission that a method needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,15 +38,15 @@ pub(crate) enum Access {
 /// The origin of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(crate) enum Client {
-    /// A program on the node's machine.
+    /// A program on the node's machine, which on a restricted node has proved to be the owner's.
     Local,
-    /// A program on another machine, or in a container.
+    /// Any other program.
     Remote,
     /// A web page that this node has not served.
     Page,
 }
 
-/// The role of callers without a token, except for programs on the node's machine.
+/// The role of callers without a token, except for the node's owner.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Anonymous {
@@ -55,6 +59,13 @@ pub enum Anonymous {
     /// [`Role::Cheat`].
     #[default]
     Cheat,
+}
+
+impl Anonymous {
+    /// Returns whether an address gives no rights under this role.
+    pub(crate) fn is_restricted(self) -> bool {
+        self != Self::Cheat
+    }
 }
 
 /// The permissions that a node's flags grant.
@@ -78,6 +89,10 @@ impl Default for Policy {
 }
 
 impl Policy {
+    pub(crate) fn is_restricted(self) -> bool {
+        self.anonymous.is_restricted()
+    }
+
     /// Returns the role of a caller, or `None` if it has no access at all.
     pub(crate) fn role_of(self, caller: &Caller) -> Option<Role> {
         if let Some(grant) = &caller.grant {
@@ -112,15 +127,19 @@ impl Policy {
         let local = "is for programs on the node's own machine";
         let reason = match access {
             _ if is_local => return Ok(()),
+            Access::Secret if self.is_restricted() => {
+                "is for the node's owner; call it through the IPC socket".to_owned()
+            }
             Access::Secret => format!("{local}; call it there, without a token"),
             // `--allow-remote-admin` must not allow this: a token would stay valid after the flag is removed.
-            Access::Tokens if !has_token => {
+            Access::Tokens if !has_token && !self.is_restricted() => {
                 format!("{local}; call it there, or with a token of the role `admin`")
             }
             _ if has_role => return Ok(()),
             _ if has_token => format!("needs the role `{needed}`, which this token lacks"),
-            _ if needed < Role::Admin => {
-                format!("needs a token of the role `{needed}` on this node")
+            Access::Names if self.is_restricted() => format!("needs a token; {GET_A_TOKEN}"),
+            _ if self.is_restricted() => {
+                format!("needs a token of the role `{needed}` on this node; {GET_A_TOKEN}")
             }
             _ if caller.client == Client::Page => {
                 format!("{local}; web pages may not call it without a token")

@@ -220,7 +220,7 @@ impl Call {
 
     /// Returns whether this call's executions are printed and measured: not the page's, and none that lacks facts.
     pub(crate) fn is_reported(&self) -> bool {
-        !self.caller.is_quiet && self.missing.as_ref().is_none_or(MissingFacts::is_empty)
+        !self.caller.is_quiet && self.missing.as_ref().is_none_or(MissingFacts::has_result)
     }
 
     /// Returns a copy of this call that records missing facts. If it records any, its result must be discarded.

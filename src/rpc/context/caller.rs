@@ -8,6 +8,7 @@ use super::{
     access::{Client, Policy},
     attempt::Attempt,
     gathered::GatheredCheats,
+    node::Node,
     quota::Quota,
     session::Session,
 };
@@ -18,7 +19,10 @@ use praline_chain::{
     tokens::{Role, Token},
 };
 use praline_replica::api::Backend;
-use std::sync::Arc;
+use std::sync::{
+    Arc,
+    atomic::{AtomicBool, Ordering::Relaxed},
+};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// The sender of a request.
@@ -97,6 +101,15 @@ impl Caller {
     }
 }
 
+/// Why a token that this member knows cannot be used.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum Doubt {
+    #[error("this node cannot ask a majority of the cluster whether the token is valid; try again")]
+    NoMajority,
+    #[error("the token was revoked")]
+    Revoked,
+}
+
 /// A token that a caller has presented.
 #[derive(derive_more::Debug)]
 #[debug("Grant({})", token.name)]
@@ -105,28 +118,52 @@ pub(crate) struct Grant {
     scope: Option<Scope>,
     /// The backend whose chain stores the token. The caller may be using another chain, such as a branch.
     issuer: Arc<dyn Backend>,
+    /// Whether this member has had the cluster's newest tokens since the caller presented this one.
+    is_confirmed: AtomicBool,
 }
 
 impl Grant {
     /// Looks up a token by its secret in the member's locally applied chain.
-    pub(crate) fn find(secret: &[u8], issuer: &Arc<dyn Backend>) -> Option<Self> {
+    pub(crate) fn find(
+        secret: &[u8],
+        issuer: &Arc<dyn Backend>,
+        is_confirmed: bool,
+    ) -> Option<Self> {
         let chain = issuer.local();
-        Some(Self::new(chain.tokens().find(secret)?, &chain, issuer))
+        let token = chain.tokens().find(secret)?;
+        Some(Self::new(token, &chain, issuer, is_confirmed))
     }
 
     /// Looks up a token that another member has checked.
     pub(crate) fn named(name: &str, issuer: &Arc<dyn Backend>) -> Option<Self> {
         let chain = issuer.local();
         let token = chain.tokens().iter().find(|token| token.name == name)?;
-        Some(Self::new(token, &chain, issuer))
+        Some(Self::new(token, &chain, issuer, true))
     }
 
-    fn new(token: &Token, chain: &Chain, issuer: &Arc<dyn Backend>) -> Self {
+    fn new(token: &Token, chain: &Chain, issuer: &Arc<dyn Backend>, is_confirmed: bool) -> Self {
         Self {
             token: token.clone(),
             scope: chain.catalogue().scope(&token.name).cloned(),
             issuer: Arc::clone(issuer),
+            is_confirmed: is_confirmed.into(),
         }
+    }
+
+    /// Makes sure that this member has not missed a revocation. That waits for a majority, unless
+    /// one has confirmed the token before and the member has not been cut off since.
+    pub(crate) async fn confirm(&self, node: &Node) -> Result<(), Doubt> {
+        if self.is_confirmed.load(Relaxed) && node.isolation().is_none() {
+            return Ok(());
+        }
+        if self.issuer.read().await.is_err() || node.isolation().is_some() {
+            return Err(Doubt::NoMajority);
+        }
+        if self.is_revoked() {
+            return Err(Doubt::Revoked);
+        }
+        self.is_confirmed.store(true, Relaxed);
+        Ok(())
     }
 
     pub(crate) fn name(&self) -> &str {

@@ -55,6 +55,8 @@ pub(crate) struct Node {
     pub(crate) limits: Limits,
     /// The rights of clients.
     pub(crate) policy: Policy,
+    /// Whether the user has chosen the role of clients without a token. Tokens need that choice.
+    pub(crate) has_anonymous_flag: bool,
     pub(crate) conventions: Conventions,
     /// Only the adapters read this and the next three fields.
     pub(crate) like: Option<Like>,
@@ -121,6 +123,7 @@ impl Node {
             limits,
             host,
             policy: Policy::default(),
+            has_anonymous_flag: false,
             conventions: Conventions::OWN,
             like: None,
             like_older_release: false,

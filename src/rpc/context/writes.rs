@@ -23,7 +23,7 @@ use praline_chain::{
     archive::Archive,
     chaos::ChaosStep,
     command::{Cheat, Command, Extension, Intent, Outcome, Rule, Write},
-    facts::FactKey,
+    facts::{Certainty, FactKey},
     memo::{self, MEMO_BYTES_MAX},
     refresh::RefreshReport,
 };
@@ -128,9 +128,9 @@ impl Backend for Writer {
     fn fetch_facts(
         &self,
         keys: Vec<FactKey>,
-        call: Option<String>,
+        certainty: Certainty,
     ) -> BoxFuture<'_, Result<(), WriteError>> {
-        self.chain.fetch_facts(keys, call)
+        self.chain.fetch_facts(keys, certainty)
     }
 
     fn now_ms(&self) -> u64 {

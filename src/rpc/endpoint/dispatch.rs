@@ -5,7 +5,10 @@ use super::{Endpoint, chains, layer::Next, log, relay, wallets};
 use crate::context::work::aside;
 use crate::{
     adapters,
-    context::{call::Call, caller::Caller},
+    context::{
+        call::Call,
+        caller::{Caller, Doubt},
+    },
     methods::{
         self,
         table::{Concurrency, Method},
@@ -34,11 +37,25 @@ const LONG_MESSAGE: usize = 1024 * 1024;
 /// How long a call may run before it must yield to the other tasks of its thread.
 const VERY_SHORT: Duration = Duration::from_micros(200);
 
+/// The methods that a node serves to the holder of a token even while it is cut off.
+const STATUS_METHODS: [&str; 2] = ["cluster_status", "cluster_statuses"];
+
 /// A call in a message.
 pub(super) type Entry<'a> = Result<Request<'a>, Malformed<'a>>;
 
 /// The payload of a call, with its id.
 pub(super) type Response<'a> = (&'a str, ResponsePayload);
+
+/// Returns the error for a token that cannot be used, and lets a proxy try another member.
+fn doubted(doubt: Doubt, caller: &Caller) -> RpcError {
+    if doubt == Doubt::Revoked {
+        return RpcError::unauthorized(doubt.to_string());
+    }
+    if let Some(attempt) = &caller.attempt {
+        attempt.turn_away();
+    }
+    RpcError::limit_exceeded(doubt.to_string())
+}
 
 impl Endpoint {
     /// Returns the payload of a call that was rejected before reaching its method.
@@ -143,6 +160,12 @@ impl Endpoint {
     /// Runs the method of a request, with logs and metrics.
     async fn call(&self, request: &Request<'_>, caller: &Caller) -> ResponsePayload {
         let context = &self.context;
+        if let Some(grant) = &caller.grant
+            && !STATUS_METHODS.contains(&&*request.method)
+            && let Err(doubt) = Box::pin(grant.confirm(&context.node)).await
+        {
+            return self.refusal(doubted(doubt, caller));
+        }
         let Some((name, method)) = self.methods.get_key_value(&*request.method) else {
             let name = log::printable(&request.method);
             if !caller.is_quiet {

@@ -1,6 +1,6 @@
 //! Defines the settings of a server, and the config section `[server]`. Each setting is a field.
 
-use super::http::client::host_name;
+use super::http::{client::host_name, origins::Origins, owner::Owner};
 use crate::{
     context::{
         access::Anonymous,
@@ -24,7 +24,11 @@ use std::{
 };
 
 /// Host names by which this machine and its containers reach it.
-const LOCAL_NAMES: [&str; 2] = ["localhost", "host.docker.internal"];
+const LOCAL_NAMES: [&str; 3] = [
+    "localhost",
+    "host.docker.internal",
+    "host.containers.internal",
+];
 
 /// The address of the server.
 #[derive(Debug)]
@@ -35,14 +39,36 @@ pub enum Listen {
     Bound(std::net::TcpListener),
 }
 
-/// The allowed values of a header.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub enum Allowed {
-    /// Any.
-    #[default]
-    Any,
-    /// One of these.
-    Only(Vec<String>),
+/// The host names at which clients may reach a server, as protection against DNS rebinding. IP
+/// addresses are always allowed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Hosts {
+    /// The names that can only mean this server.
+    pub own: Vec<String>,
+    /// Whether other names are accepted, too. Pages at those names are still foreign.
+    pub accepts_others: bool,
+}
+
+impl Default for Hosts {
+    fn default() -> Self {
+        Self {
+            own: LOCAL_NAMES.map(str::to_owned).into(),
+            accepts_others: true,
+        }
+    }
+}
+
+impl Hosts {
+    /// Returns whether a `Host` header can only mean this server.
+    pub(crate) fn is_own(&self, host: &str) -> bool {
+        let name = host_name(host);
+        self.own.iter().any(|own| own.eq_ignore_ascii_case(name)) || name.parse::<IpAddr>().is_ok()
+    }
+
+    /// Returns whether a `Host` header is accepted. Simple scripts send none.
+    pub fn accept(&self, host: &str) -> bool {
+        self.accepts_others || host.is_empty() || self.is_own(host)
+    }
 }
 
 /// The settings of a server.
@@ -53,11 +79,10 @@ pub struct RpcConfig {
     pub listen: Listen,
     /// Additional bound sockets.
     pub more_listeners: Vec<std::net::TcpListener>,
-    /// The web pages that may read responses (CORS): values of `Origin`.
-    pub origins: Allowed,
-    /// The allowed values of `Host`, without the port, as protection against DNS rebinding. IP addresses are always
-    /// allowed.
-    pub hosts: Allowed,
+    /// The web pages that may use the server.
+    pub origins: Origins,
+    /// The accepted values of `Host`.
+    pub hosts: Hosts,
     /// The only path at which requests are served, or `None` for any path.
     pub endpoint: Option<String>,
     /// Whether WebSocket connections are accepted.
@@ -84,8 +109,12 @@ pub struct RpcConfig {
     pub cheats: bool,
     /// Whether other machines may change the cluster, take backups and import keys.
     pub remote_admin: bool,
-    /// The role of callers without a token, except for programs on this machine.
-    pub anonymous: Anonymous,
+    /// The role of callers without a token, if the user has chosen one.
+    pub anonymous: Option<Anonymous>,
+    /// The owner, if the node is restricted.
+    pub owner: Option<Owner>,
+    /// Whether the node signs with keys that are not meant for tests.
+    pub has_own_keys: bool,
     /// Additional metrics for `GET /metrics`.
     pub collectors: Vec<Box<dyn Collector>>,
     /// The identity of the cluster, or `None` if it is not published.
@@ -101,13 +130,13 @@ pub struct RpcConfig {
 }
 
 impl RpcConfig {
-    /// Creates settings with the default limits that allow all origins and host names, as other dev nodes do.
+    /// Creates the default settings, which accept all host names.
     pub fn new(listen: Listen) -> Self {
         Self {
             listen,
             more_listeners: Vec::new(),
-            origins: Allowed::Any,
-            hosts: Allowed::Any,
+            origins: Origins::default(),
+            hosts: Hosts::default(),
             endpoint: None,
             websockets: true,
             page: true,
@@ -123,7 +152,9 @@ impl RpcConfig {
             collectors: Vec::new(),
             cheats: true,
             remote_admin: false,
-            anonymous: Anonymous::default(),
+            anonymous: None,
+            owner: None,
+            has_own_keys: false,
             console: None,
             traces: None,
             stack_traces: None,
@@ -145,7 +176,7 @@ macro_rules! server_config {
             pub host: Vec<IpAddr>,
             /// Whether web pages may call.
             pub cors: bool,
-            /// The allowed origins: `*`, or a list with commas.
+            /// The origins that are allowed besides local ones: `*`, or a list with commas.
             pub allow_origin: String,
             /// The host names that pages may use, in addition to IP addresses and the names of this machine.
             #[serde(deserialize_with = "names")]
@@ -177,8 +208,8 @@ macro_rules! server_config {
             pub allow_faults: bool,
             /// Whether other machines may change the cluster, take backups and import keys.
             pub allow_remote_admin: bool,
-            /// The role of callers without a token, except for programs on this machine.
-            pub anonymous: Anonymous,
+            /// The role of callers without a token, if the user has chosen one.
+            pub anonymous: Option<Anonymous>,
             $($(#[doc = $doc])+ pub $key: $key_type,)*
         }
 
@@ -187,7 +218,7 @@ macro_rules! server_config {
                 Self {
                     host: vec![Ipv4Addr::LOCALHOST.into()],
                     cors: true,
-                    allow_origin: "*".to_owned(),
+                    allow_origin: String::new(),
                     allowed_hosts: None,
                     rpc_endpoint: None,
                     websockets: true,
@@ -202,7 +233,7 @@ macro_rules! server_config {
                     cheats: true,
                     allow_faults: false,
                     allow_remote_admin: false,
-                    anonymous: Anonymous::default(),
+                    anonymous: None,
                     $($key: Amount::of($default),)*
                 }
             }
@@ -228,31 +259,41 @@ impl ServerConfig {
         Arc::new(self.limits().of_node())
     }
 
-    /// Returns the host names that browsers may use. This protects against DNS rebinding, like geth's `--http.vhosts`.
-    /// A server that listens for remote machines cannot know its names, so it accepts all unless the config lists them.
-    pub fn names(&self, own: impl IntoIterator<Item = String>) -> Allowed {
-        let is_open = self.host.iter().any(|host| !host.is_loopback());
+    /// Returns whether the server listens for other machines.
+    pub fn is_open(&self) -> bool {
+        self.host.iter().any(|host| !host.is_loopback())
+    }
+
+    /// Returns whether clients without a token have less than the role `cheat`.
+    pub fn is_restricted(&self) -> bool {
+        self.anonymous.unwrap_or_default().is_restricted()
+    }
+
+    /// Returns the host names that clients may use, like geth's `--http.vhosts`. A server that
+    /// listens for other machines cannot know all its names, so it accepts any unless the config
+    /// lists them.
+    pub fn names(&self, own: impl IntoIterator<Item = String>) -> Hosts {
         let named = self.allowed_hosts.as_deref();
-        if named.map_or(is_open, |named| named.iter().any(|name| name == "*")) {
-            return Allowed::Any;
-        }
-        let usual = LOCAL_NAMES.map(str::to_owned).into_iter();
+        let accepts_others = named.map_or(self.is_open(), |all| all.iter().any(|name| name == "*"));
         // Users paste the URL of their proxy.
         let named = named.unwrap_or_default().iter().map(|name| {
             let host = name.split_once("://").map_or(&**name, |(_, rest)| rest);
             host_name(host.split('/').next().unwrap_or(host)).to_owned()
         });
-        Allowed::Only(usual.chain(own).chain(named).collect())
+        let usual = LOCAL_NAMES.map(str::to_owned).into_iter();
+        Hosts {
+            own: usual.chain(own).chain(named).collect(),
+            accepts_others,
+        }
     }
 
     /// Creates the config of a server. `own` has names of this machine.
     pub fn serve_on(&self, listen: Listen, own: impl IntoIterator<Item = String>) -> RpcConfig {
-        let origins = self.allow_origin.split(',');
         RpcConfig {
-            origins: match (self.cors, self.allow_origin.as_str()) {
-                (false, _) => Allowed::Only(Vec::new()),
-                (true, "*") => Allowed::Any,
-                _ => Allowed::Only(origins.map(|origin| origin.trim().to_owned()).collect()),
+            origins: if self.cors {
+                Origins::parse(&self.allow_origin)
+            } else {
+                Origins::None
             },
             hosts: self.names(own),
             cheats: self.cheats,

@@ -22,7 +22,11 @@ mod streams;
 
 pub(crate) use host::Tokio;
 pub(super) use http::client::is_local;
-pub use http::page::{File as PageFile, page_files};
+pub use http::{
+    origins::Origins,
+    owner::{Owner, OwnerHint},
+    page::{File as PageFile, page_files},
+};
 pub(super) use shared::IsLocal;
 
 use crate::{

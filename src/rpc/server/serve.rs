@@ -2,7 +2,8 @@
 
 use super::{
     RpcServer, Tokio,
-    config::{Allowed, Listen, RpcConfig},
+    config::{Listen, RpcConfig},
+    http::origins::Origins,
 };
 use crate::{
     context::{
@@ -112,34 +113,26 @@ impl RpcServer {
     }
 }
 
-/// Returns a server's access rules , as a config has them.
+/// Returns a server's access rules, as a config has them.
 fn rules(config: &RpcConfig) -> Rules {
-    let list = |allowed: &Allowed| match allowed {
-        Allowed::Any => vec!["*".to_owned()],
-        Allowed::Only(list) => list
-            .iter()
-            .collect::<BTreeSet<_>>()
-            .into_iter()
-            .cloned()
-            .collect(),
+    let hosts: BTreeSet<&str> = if config.hosts.accepts_others {
+        ["*"].into()
+    } else {
+        config.hosts.own.iter().map(String::as_str).collect()
     };
     let address = match &config.listen {
         Listen::Address(address) => Some(*address),
         Listen::Bound(listener) => listener.local_addr().ok(),
     };
     let is_open = address.is_some_and(|address| !address.ip().is_loopback());
-    let origins = list(&config.origins);
     Rules::new([
         ("server.anonymous", json!(config.anonymous)),
         ("server.cheats", json!(config.cheats)),
         ("server.allow_remote_admin", json!(config.remote_admin)),
         ("server.allow_faults", json!(config.faults.is_some())),
-        ("server.allowed_hosts", json!(list(&config.hosts))),
-        ("server.cors", json!(!origins.is_empty())),
-        (
-            "server.allow_origin",
-            json!((!origins.is_empty()).then(|| origins.join(","))),
-        ),
+        ("server.allowed_hosts", json!(hosts)),
+        ("server.cors", json!(config.origins != Origins::None)),
+        ("server.allow_origin", json!(config.origins.setting())),
         ("server.rpc_endpoint", json!(config.endpoint)),
         (
             "server.host",
@@ -167,9 +160,9 @@ pub(crate) async fn serve_where(
         policy: Policy {
             cheats: config.cheats,
             remote_admin: config.remote_admin,
-            anonymous: config.anonymous,
+            anonymous: config.anonymous.unwrap_or_default(),
         },
-
+        has_anonymous_flag: config.anonymous.is_some(),
         failures: config.failures,
         path: config.endpoint.clone(),
         identity: config.identity,

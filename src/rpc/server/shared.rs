@@ -5,7 +5,10 @@ use crate::{
     context::{Context, access::Policy, caller::Caller, quota::threads_of_connection},
     endpoint::urls::Urls,
     protocol::limits::Group,
-    server::config::{Allowed, RpcConfig},
+    server::{
+        config::{Hosts, RpcConfig},
+        http::{origins::Origins, owner::Owner},
+    },
 };
 use praline_net::limiter::{ConnectionLimiter, IdleSlot};
 use praline_replica::chains::HeldChain;
@@ -45,8 +48,11 @@ impl Deref for Shared {
 pub(super) struct Common {
     /// The memory for large requests in progress, indexed by [`Group`].
     incoming: [Incoming; Group::ALL.len()],
-    pub(super) origins: Allowed,
-    pub(super) hosts: Allowed,
+    pub(super) origins: Origins,
+    pub(super) hosts: Hosts,
+    pub(super) owner: Option<Owner>,
+    /// Whether the node signs with keys that are not meant for tests.
+    pub(super) has_own_keys: bool,
     pub(super) is_local: IsLocal,
     pub(super) endpoint: Option<String>,
     pub(super) websockets: bool,
@@ -89,6 +95,8 @@ impl Shared {
             incoming: Group::ALL.map(incoming),
             origins: config.origins.clone(),
             hosts: config.hosts.clone(),
+            owner: config.owner.clone(),
+            has_own_keys: config.has_own_keys,
             is_local,
             endpoint: config.endpoint.clone(),
             websockets: config.websockets,

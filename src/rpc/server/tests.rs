@@ -174,15 +174,15 @@ async fn pages_of_other_sites_leave_memory_for_large_requests_to_other_machines(
     let shared = Shared::new(&config, &urls, client::is_local, stopped);
     let permit = || Arc::new(Semaphore::new(1)).try_acquire_owned().unwrap();
     let link = Link::new(&shared, permit(), Some(permit()));
-    let mut of_page = hyper::HeaderMap::new();
-    of_page.insert("origin", "https://other.example".parse().unwrap());
-    let message = |headers: &hyper::HeaderMap| {
-        let caller = client::caller(headers, None, &link, &shared);
+    let of_page = hyper::Request::post("/").header("origin", "https://other.example");
+    let of_page = of_page.body(()).unwrap();
+    let message = |request: &hyper::Request<()>| {
+        let caller = client::caller(request, None, &link, &shared);
         shared.incoming(&caller).message()
     };
     let whole = urls.main.node().limits.incoming_bytes / 2;
     let mut first = message(&of_page);
     assert!(first.add(whole));
     assert!(!message(&of_page).add(whole));
-    assert!(message(&hyper::HeaderMap::new()).add(whole));
+    assert!(message(&hyper::Request::new(())).add(whole));
 }

@@ -14,7 +14,7 @@ import { accounts, post, rpc } from '../lib/nodes.mjs';
 import { foundry, praline, root, serve, skipped, start, startGateway } from '../lib/serve.mjs';
 import { Cluster, openSocket } from './cluster.mjs';
 
-const cluster = await Cluster.start({ after });
+const cluster = await Cluster.start({ after }, ['--anonymous', 'cheat']);
 const { url, members, folder } = cluster;
 const command = (...args) => execFileSync(praline, args, { cwd: folder, encoding: 'utf8' }).trim();
 

@@ -25,6 +25,12 @@ export function skipped(/** @type {string} */ name, /** @type {string} */ reason
   return reason;
 }
 
+/** Creates an `admin` token as the owner of a restricted node, and returns the URL with that token. */
+export function adminUrl(/** @type {string} */ url) {
+  const args = ['token', 'create', 'owner', '--role', 'admin', '--url', url];
+  return `${url}/t/${execFileSync(praline, args, { encoding: 'utf8' }).trim()}`;
+}
+
 /** The program of an npm package of Foundry for this machine. */
 export function foundry(tool) {
   const folder = tool === 'forge' ? 'tests/projects/' : 'tests/clients/';

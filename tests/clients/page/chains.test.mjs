@@ -20,7 +20,7 @@ let walletUrl = '';
 before(async () => {
   const port = await freePorts(3);
   node = `http://127.0.0.1:${port}`;
-  cluster = start(praline, ['--port', `${port}`, '--ephemeral']);
+  cluster = start(praline, ['--port', `${port}`, '--ephemeral', '--anonymous', 'cheat']);
   await cluster.until(/Listening on /g, 3);
   browser = await openBrowser();
   ({ page, problems } = await openPage(browser));

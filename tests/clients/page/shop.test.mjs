@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { build, deploy } from '../../projects/shop/shop.mjs';
-import { freePorts, praline, root, start } from '../lib/serve.mjs';
+import { adminUrl, freePorts, praline, root, start } from '../lib/serve.mjs';
 import { openBrowser, openPage, rpc } from './browser.mjs';
 
 /** @typedef {import('playwright-core').Page} Page */
@@ -35,7 +35,8 @@ async function serveShop(tool, flags) {
   const port = await freePorts(3);
   const program = start(praline, ['--port', `${port}`, '--ephemeral', '--artifacts', directory, '--allowed-hosts', HOST, ...flags], { cwd: folder });
   await program.until(/Listening on /g, 3);
-  const url = `http://127.0.0.1:${port}`;
+  const plain = `http://127.0.0.1:${port}`;
+  const url = flags.includes('--anonymous') ? adminUrl(plain) : plain;
   return { program, port, url, ...(await deploy((method, ...params) => rpc(url, method, ...params), directory)) };
 }
 
@@ -366,7 +367,7 @@ test('without the right to read artifacts, a caller gets no name', async () => {
   const { at, encode, url } = foundry;
   const params = [[{ address: at.Router }, { to: at.Router, input: encode('Router', 'route', 5, 1) }]];
   const body = JSON.stringify({ jsonrpc: '2.0', id: 0, method: 'cluster_decode', params });
-  const { result } = await (await fetch(url, { method: 'POST', headers: { origin: 'https://other.example' }, body })).json();
+  const { result } = await (await fetch(url, { method: 'POST', headers: { origin: 'http://localhost:3000' }, body })).json();
   assert.deepEqual(result.map(({ name }) => name), [undefined, undefined]);
   assert.deepEqual((await rpc(url, 'cluster_decode', ...params)).map(({ name }) => name), ['Router', 'route']);
 });

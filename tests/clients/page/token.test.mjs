@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { freePorts, praline, start } from '../lib/serve.mjs';
+import { adminUrl, freePorts, praline, start } from '../lib/serve.mjs';
 import { openBrowser, openPage, rpc } from './browser.mjs';
 
 const RECIPIENT = '0x00000000000000000000000000000000000000aa';
@@ -10,12 +10,14 @@ const RECIPIENT = '0x00000000000000000000000000000000000000aa';
 let browser;
 let cluster;
 let node;
+let admin;
 
 before(async () => {
   const port = await freePorts(3);
   node = `http://127.0.0.1:${port}`;
   cluster = start(praline, ['--port', `${port}`, '--ephemeral', '--anonymous', 'none']);
   await cluster.until(/Listening on /g, 3);
+  admin = adminUrl(node);
   browser = await openBrowser();
 });
 
@@ -28,7 +30,7 @@ after(() => Promise.all([browser?.close(), cluster?.stop()]));
  * @param {string} end of the path
  */
 async function sendAs(role, end) {
-  const { token } = await rpc(node, 'cluster_createToken', { name: role, role });
+  const { token } = await rpc(admin, 'cluster_createToken', { name: role, role });
   const { page, problems } = await openPage(browser);
   const seen = { requests: [], sockets: new Set() };
   page.on('request', (request) => seen.requests.push(request));
@@ -45,7 +47,7 @@ async function sendAs(role, end) {
 test('the page works with a token until its revocation, and puts it in no referrer', async () => {
   const { page, problems, form, token, url, seen } = await sendAs('cheat', '');
   await form.getByText('Sent').waitFor();
-  assert.equal(BigInt(await rpc(node, 'eth_getBalance', RECIPIENT, 'latest')), 10n ** 18n);
+  assert.equal(BigInt(await rpc(admin, 'eth_getBalance', RECIPIENT, 'latest')), 10n ** 18n);
   assert.ok((await form.locator('.snippet code').textContent()).endsWith(` -r ${url}`));
   await form.getByText('Sent').click();
   await page.getByText('cast run').waitFor();
@@ -53,7 +55,7 @@ test('the page works with a token until its revocation, and puts it in no referr
   for (const request of seen.requests) assert.equal((await request.allHeaders()).referer, undefined, request.url());
 
   await page.goto(`${url}#/`);
-  await rpc(node, 'cluster_revokeToken', 'cheat');
+  await rpc(admin, 'cluster_revokeToken', 'cheat');
   await page.getByText('The token was revoked').first().waitFor();
   assert.equal((await page.reload()).status(), 401);
   // A socket may have been opening during the revocation.

@@ -41,16 +41,17 @@ describe('protocol: envelopes', () => {
 
   test('HTTP: a body without a content type, CORS, a preflight', () =>
     onEach(async (url) => {
+      const origin = 'http://localhost:3000';
       const preflight = await fetch(url, {
         method: 'OPTIONS',
-        headers: { origin: 'http://example.com', 'access-control-request-method': 'POST', 'access-control-request-headers': 'content-type' },
+        headers: { origin, 'access-control-request-method': 'POST', 'access-control-request-headers': 'content-type' },
       });
       assert.ok(preflight.ok, `${preflight.status}`);
-      assert.equal(preflight.headers.get('access-control-allow-origin'), '*');
+      assert.equal(preflight.headers.get('access-control-allow-origin'), wrongInAnvil ? '*' : origin);
       const body = '{"jsonrpc":"2.0","id":1,"method":"eth_chainId","params":[]}';
-      const answer = await post(url, body, { 'content-type': 'application/json', origin: 'http://example.com' });
+      const answer = await post(url, body, { 'content-type': 'application/json', origin });
       assert.equal(answer.status, 200);
-      assert.equal(answer.headers.get('access-control-allow-origin'), '*');
+      assert.equal(answer.headers.get('access-control-allow-origin'), wrongInAnvil ? '*' : origin);
       if (!wrongInAnvil) assert.equal(JSON.parse((await post(url, body, {})).text).result, '0x7a69');
     }));
 });

@@ -50,7 +50,12 @@ async fn awake(main: &mut Connection) -> Vec<Value> {
 
 async fn with_config(dir: &std::path::Path, nodes: u16, config: &str) -> Running {
     fs::write(dir.join("own.toml"), config).unwrap();
-    Running::start(dir, nodes, &["--config=own.toml", "--data-dir=data"]).await
+    Running::start(
+        dir,
+        nodes,
+        &["--config=own.toml", "--data-dir=data", "--anonymous=cheat"],
+    )
+    .await
 }
 
 #[tokio::test]

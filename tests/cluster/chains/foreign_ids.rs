@@ -7,7 +7,12 @@ use serde_json::{Value, json};
 #[tokio::test]
 async fn an_id_opens_nothing_of_a_chain_that_the_token_does_not_reach() {
     let dir = tempfile::tempdir().unwrap();
-    let mut node = Running::start(dir.path(), 3, &["--chains=7,8", "--artifacts=."]).await;
+    let mut node = Running::start(
+        dir.path(),
+        3,
+        &["--chains=7,8", "--artifacts=.", "--anonymous=cheat"],
+    )
+    .await;
     let limited = json!([{"name": "ci", "role": "cheat", "only": ["7"]}]);
     let token = node.ask("cluster_createToken", limited).await["token"].take();
     let own_path = format!("/t/{}/chain/7", token.as_str().unwrap());

@@ -344,6 +344,7 @@ async fn all_chains_survive(operation: Operation) {
         ..Options::default()
     });
     let network = Network::start(cluster.dir(), &[]).await;
+    cluster.extend_config("[server]\nanonymous = 'cheat'");
     cluster.extend_config(&format!("[networks]\nnet = \"{}\"\n{CONFIG}", network.url));
     if operation == Operation::ClockJump {
         let Some(library) = preloaded("replication/clock_steps.c", cluster.dir()) else {

@@ -10,7 +10,12 @@ use serde_json::json;
 #[tokio::test]
 async fn repeated_slashes_are_collapsed_and_near_misses_are_refused() {
     let dir = tempfile::tempdir().unwrap();
-    let mut node = Running::start(dir.path(), 1, &["--ephemeral", "--chains=901"]).await;
+    let mut node = Running::start(
+        dir.path(),
+        1,
+        &["--ephemeral", "--chains=901", "--anonymous=cheat"],
+    )
+    .await;
     node.ask("branch_create", json!([{"name": "job"}])).await;
     let token = node
         .ask(

@@ -184,7 +184,7 @@ fn succeeds(script: &str) -> bool {
 
 /// Returns the words that run the program as the user of the image, after `prepare`. It starts from
 /// a descriptor, because that user may not reach its directory.
-pub(super) fn as_image_user(prepare: &str) -> Option<Vec<String>> {
+pub(crate) fn as_image_user(prepare: &str) -> Option<Vec<String>> {
     let switch = "setpriv --reuid=10001 --regid=10001 --clear-groups";
     if !succeeds(&format!("{switch} true")) {
         skip("needs root and setpriv to change the user");

@@ -2,7 +2,7 @@
 
 mod command_line;
 mod earlier_programs;
-mod files;
+pub(crate) mod files;
 mod first_hour;
 mod flags;
 mod image;

@@ -47,6 +47,7 @@ async fn the_key_of_a_provider_appears_nowhere() {
         "cache",
         "--fork-header",
         &secret,
+        "--anonymous=cheat",
     ];
     let port = free_ports(3);
     let text = port.to_string();

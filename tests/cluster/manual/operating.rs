@@ -15,9 +15,11 @@ async fn the_team_s_command_continues_its_chain() {
     let flags: Vec<&str> = flags.chain(["--port", &port]).collect();
     let mut seen: Vec<Value> = Vec::new();
     for name in ["first", "second"] {
-        let (program, node) = (Program::start(dir.path(), &flags), node_at(&port));
+        let program = Program::start(dir.path(), &flags);
+        let mut node = node_at(&port);
         let responds = async || node.call("eth_chainId", json!([])).await.is_ok();
         assert!(eventually(responds).await, "{}", program.printed());
+        node.act_as_owner().await;
         let accounts = node.ask("eth_accounts", json!([])).await;
         node.ask("evm_mine", json!([])).await;
         let token = json!([{"name": name, "role": "cheat"}]);

@@ -23,6 +23,7 @@ async fn a_new_member_is_as_closed_as_the_one_that_was_asked() {
     cluster.nodes[2].launch_with(&["--keep-history=7d"]);
     for node in &mut cluster.nodes {
         node.until_listening().await;
+        node.act_as_owner().await;
     }
     cluster.agree().await;
     let warning = r#"`server.anonymous` is "cheat" at node3, and "read" here"#;
@@ -30,6 +31,7 @@ async fn a_new_member_is_as_closed_as_the_one_that_was_asked() {
 
     let added = cluster.add("node4", 0).await;
     cluster.nodes[added].restart().await;
+    cluster.nodes[added].act_as_owner().await;
     let (_, body) = http(
         &cluster.nodes[added],
         "/",

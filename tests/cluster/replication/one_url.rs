@@ -24,6 +24,7 @@ async fn start(storage: &'static str, flags: &[&str]) -> Cluster {
         .for_each(|node| node.launch_with(flags));
     for node in &mut cluster.nodes {
         node.until_listening().await;
+        node.act_as_owner().await;
     }
     for node in &cluster.nodes {
         until_ready(node).await;
@@ -322,6 +323,7 @@ async fn branches_and_chaos_urls_are_reached_at_any_member() {
     let mut socket = subscribe(second, "/branch/b").await;
     at(third, "/branch/b")
         .await
+        .with_header(&third.owner_header().await.unwrap())
         .ask("evm_mine", json!([]))
         .await;
     assert!(next(&mut socket).await.unwrap().contains("parentHash"));
@@ -337,6 +339,7 @@ async fn branches_and_chaos_urls_are_reached_at_any_member() {
     let large = format!("0x{}", "5b".repeat(1 << 20));
     at(second, "/branch/b")
         .await
+        .with_header(&second.owner_header().await.unwrap())
         .ask("anvil_setCode", json!([LOGGER, large]))
         .await;
     assert!(

@@ -1,7 +1,7 @@
 //! Calls every method once on a follower of a real cluster, and checks its effect on the two other nodes. The table in
 //! `methods.txt` must have all methods.
 
-use crate::harness::{Cluster, Connection, Node, eventually, quantity};
+use crate::harness::{Cluster, Connection, Node, Options, eventually, quantity};
 use praline::rpc::method_names;
 use serde_json::{Value, json};
 use std::{
@@ -26,6 +26,12 @@ struct Row {
 
 fn rows() -> impl Iterator<Item = Row> {
     rows_of(TABLE)
+}
+
+/// Returns each method with its parameters, in which the names are not replaced yet.
+pub(crate) fn samples() -> impl Iterator<Item = (&'static str, &'static str)> {
+    let tests = rows().filter(|row| !row.method.starts_with('!'));
+    tests.map(|row| (row.method, row.params))
 }
 
 fn rows_of(table: &'static str) -> impl Iterator<Item = Row> {
@@ -398,9 +404,15 @@ pub(crate) async fn after_all(cluster: Cluster, table: &'static str) -> Cluster 
     bench.cluster
 }
 
+async fn cluster_for_tokens() -> Cluster {
+    let cluster = Cluster::planned(&Options::default());
+    cluster.extend_config("[server]\nanonymous = 'cheat'");
+    cluster.started().await
+}
+
 #[tokio::test]
 async fn every_method_on_a_follower_is_seen_on_the_two_other_nodes() {
-    let mut bench = Bench::new(Cluster::three().await).await;
+    let mut bench = Bench::new(cluster_for_tokens().await).await;
     let mut done = String::new();
     for row in rows() {
         bench.run(&row).await;
@@ -412,7 +424,7 @@ async fn every_method_on_a_follower_is_seen_on_the_two_other_nodes() {
 
 #[tokio::test]
 async fn every_write_that_is_repeated_with_its_key_has_the_same_result_and_no_effect() {
-    let mut bench = Bench::new(Cluster::three().await).await;
+    let mut bench = Bench::new(cluster_for_tokens().await).await;
     bench.repeats = true;
     for row in rows() {
         bench.run(&row).await;

@@ -1,12 +1,12 @@
 //! Tests what a team's clients meet at a shared node: TLS, proxies, paths, and the limits of a request.
 
-use crate::harness::{Connection, Ended, Program, assert_refused, node_at, run, single, tls};
+use crate::harness::{
+    Connection, Ended, Program, assert_refused, node_at, raw_request, run, single, tls,
+};
 use serde_json::json;
 use std::path::Path;
-use tokio::{
-    io::{AsyncReadExt as _, AsyncWriteExt as _},
-    net::TcpStream,
-};
+
+const OPEN: &str = "--anonymous=cheat";
 
 async fn new_token(port: &str, role: &str) -> String {
     let params = json!([{"name": role, "role": role}]);
@@ -21,25 +21,20 @@ async fn run_trusting(dir: &Path, line: &str) -> Ended {
         .await
 }
 
-/// Sends a whole request before it reads the response.
 async fn post(port: &str, path: &str, headers: &str, body: &str) -> String {
-    let mut stream = TcpStream::connect(format!("127.0.0.1:{port}"))
-        .await
-        .unwrap();
-    let length = body.len();
-    let request = format!(
-        "POST {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n{headers}Content-Length: {length}\r\n\r\n{body}"
-    );
-    stream.write_all(request.as_bytes()).await.unwrap();
-    let mut response = Vec::new();
-    // The server may reset a connection with unread bytes, after its response.
-    let _ = stream.read_to_end(&mut response).await;
-    String::from_utf8(response).unwrap()
+    let response = raw_request(
+        port.parse().unwrap(),
+        &format!("POST {path}"),
+        headers,
+        body,
+    )
+    .await;
+    response.head + &response.body
 }
 
 #[tokio::test]
 async fn every_command_takes_https_and_prints_no_token() {
-    let (_program, dir, port) = single(&[], &[]).await;
+    let (_program, dir, port) = single(&[OPEN], &[]).await;
     let (dir, token) = (dir.path(), new_token(&port, "admin").await);
     node_at(&port).ask("evm_mine", json!([])).await;
     let front = tls::encrypted(port.parse().unwrap()).await;
@@ -107,7 +102,7 @@ async fn urls_have_the_scheme_that_a_proxy_names() {
 
 #[tokio::test]
 async fn an_endpoint_may_look_like_the_path_of_a_token() {
-    let (_program, _dir, port) = single(&["--rpc-endpoint", "/t/secret"], &[]).await;
+    let (_program, _dir, port) = single(&["--rpc-endpoint", "/t/secret", OPEN], &[]).await;
     let create = r#"{"id":1,"method":"cluster_createToken","params":[{"name":"a","role":"read"}]}"#;
     let response = post(&port, "/t/secret", "", create).await;
     let token = response
@@ -132,17 +127,17 @@ async fn a_request_above_a_limit_gets_its_status() {
         let header = format!("X-Long: {}\r\n", "a".repeat(bytes));
         let response = post(&port, "/", &header, r#"{"id":1,"method":"eth_chainId"}"#).await;
         assert!(
-            response.starts_with(&format!("HTTP/1.1 {status}")),
+            response.starts_with(&format!("http/1.1 {status}")),
             "{response}"
         );
     }
     let response = post(&port, "/", "", &" ".repeat(51 << 20)).await;
-    assert!(response.starts_with("HTTP/1.1 413"), "{response}");
+    assert!(response.starts_with("http/1.1 413"), "{response}");
 }
 
 #[tokio::test]
 async fn a_deposit_names_the_role_that_it_needs() {
-    let (_program, _dir, port) = single(&["--optimism"], &[]).await;
+    let (_program, _dir, port) = single(&["--optimism", OPEN], &[]).await;
     let path = format!("/t/{}", new_token(&port, "send").await);
     let (hash, address) = ("11".repeat(32), "22".repeat(20));
     let deposit = format!("0x7ef852a0{hash}94{address}94{address}80808252088080");
@@ -174,7 +169,7 @@ async fn a_secret_path_keeps_local_programs_out() {
     ] {
         let response = post(&port, path, headers, keys).await;
         assert!(
-            response.starts_with(&format!("HTTP/1.1 {status}")),
+            response.starts_with(&format!("http/1.1 {status}")),
             "{path}: {response}"
         );
     }

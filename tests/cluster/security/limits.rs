@@ -77,7 +77,7 @@ async fn a_call_above_a_lowered_limit_is_refused_with_its_key() {
 
 #[tokio::test]
 async fn the_leader_s_limits_reach_the_clients_of_a_follower() {
-    let keys = "[server]\npool_transactions_max = 1\nsnapshot_pool_bytes_max = 1\nreorg_blocks_max = 1\nkv_entries_max = 1\n\
+    let keys = "[server]\nanonymous = 'cheat'\npool_transactions_max = 1\nsnapshot_pool_bytes_max = 1\nreorg_blocks_max = 1\nkv_entries_max = 1\n\
         tokens_max = 1\nadded_accounts_max = 1\nlog_bytes_max = 1000\nprecompile_gas_max = 1000";
     let cluster = cluster_with(3, keys).await;
     let node = &cluster.nodes[cluster.follower().await];

@@ -7,6 +7,8 @@ mod full_memory;
 mod largest;
 mod limits;
 mod memory;
+mod own_keys;
+mod owner;
 mod secrets;
 mod small_container;
 mod tokens;

@@ -1,6 +1,10 @@
 //! Tests tokens with the program: its commands, its output, a restart, and the manual's proxy.
 
-use crate::harness::{Program, eventually, free_ports, run, single, skip};
+use crate::harness::{
+    Cluster, Options, Program, Running, assert_refused, eventually, free_ports, raw_request, run,
+    single, skip,
+};
+use serde_json::json;
 use std::{fs, path::Path, process::Stdio};
 use tokio::{net::TcpStream, process::Command};
 
@@ -53,11 +57,10 @@ async fn tokens_outlive_a_restart_and_are_in_no_output_or_file() {
     assert!(saved.status.success(), "{}", saved.stderr);
     // A client may put a token where it does not belong.
     let address = format!("127.0.0.1:{port}").parse().unwrap();
-    let mut connection = crate::harness::Connection::open(address).await.unwrap();
+    let connection = crate::harness::Connection::open(address).await.unwrap();
+    let mut connection = connection.at(format!("/t/{admin}"));
     for method in [&*reader, "eth_getBlockByNumber"] {
-        let refusal = connection
-            .call(method, serde_json::json!([reader, false]))
-            .await;
+        let refusal = connection.call(method, json!([reader, false])).await;
         let refusal = refusal.unwrap_err().to_string();
         assert!(!refusal.contains(&reader[..24]), "{refusal}");
     }
@@ -83,6 +86,146 @@ async fn tokens_outlive_a_restart_and_are_in_no_output_or_file() {
         .await
         .unwrap();
     assert_eq!(found.status.code(), Some(1), "{found:?}");
+}
+
+/// Calls a method with a token, and returns the status and the body.
+async fn call_with(port: u16, secret: &str, method: &str) -> (u16, String) {
+    let call = json!({"id": 1, "method": method}).to_string();
+    let response = raw_request(port, &format!("POST /t/{secret}"), "", &call).await;
+    (response.status, response.body)
+}
+
+#[tokio::test]
+async fn tokens_need_a_role_for_clients_without_one() {
+    let cluster = Cluster::planned(&Options::default());
+    let mut cluster = cluster.started().await;
+    let dir = cluster.dir().to_owned();
+    let url = format!("http://{}", cluster.nodes[0].rpc);
+    let create = ["create", "ci", "--role", "read"];
+    let refusal = token(&dir, &url, &create).await.unwrap_err();
+    assert!(refusal.contains("--anonymous"), "{refusal}");
+
+    // The members that still run without the flag serve only tokens from then on.
+    cluster.nodes[0].stop().await;
+    cluster.nodes[0].launch_with(&["--anonymous=read"]);
+    cluster.nodes[0].until_listening().await;
+    let secret = token(&dir, &url, &create).await.unwrap();
+    let other = cluster.nodes[1].rpc.port();
+    assert_eq!(call_with(other, &secret, "eth_blockNumber").await.0, 200);
+    let refusal = raw_request(other, "POST /", "", r#"{"id":1,"method":"evm_mine"}"#).await;
+    assert!(refusal.status == 401 && refusal.body.contains("--anonymous"));
+
+    cluster.nodes[1].stop().await;
+    let start = ["node", "--config=cluster.toml", "--node=node2"];
+    assert_refused(&run(&dir, start).await, 1, &["has tokens", "--anonymous"]);
+}
+
+#[tokio::test]
+async fn a_restore_suspends_tokens_until_they_are_resumed() {
+    let dir = tempfile::tempdir().unwrap();
+    let dir = dir.path();
+    let node = Running::start(dir, 1, &["--ephemeral", "--anonymous=none"]).await;
+    let url = format!("http://127.0.0.1:{}", node.port);
+    let kept = token(dir, &url, &["create", "kept", "--role", "cheat"])
+        .await
+        .unwrap();
+    let gone = token(dir, &url, &["create", "gone", "--role", "admin"])
+        .await
+        .unwrap();
+    assert!(
+        run(dir, ["backup", "b", "--url", &url])
+            .await
+            .status
+            .success()
+    );
+    node.stop().await;
+
+    let ended = run(dir, ["--restore=b", "--data-dir=chain", "--port=0"]).await;
+    assert!(
+        ended.stderr.contains("praline token resume"),
+        "{}",
+        ended.stderr
+    );
+    assert!(ended.stderr.contains("has tokens"), "{}", ended.stderr);
+    let flags = ["--data-dir=chain", "--anonymous=none"];
+    let node = Running::start(dir, 3, &flags).await;
+    let url = format!("http://127.0.0.1:{}", node.port + 1);
+    let (status, body) = call_with(node.port, &kept, "evm_mine").await;
+    assert!(
+        status == 401 && body.contains("`praline token resume kept`"),
+        "{body}"
+    );
+    token(dir, &url, &["resume", "kept"]).await.unwrap();
+    assert!(
+        token(dir, &url, &["resume", "other"])
+            .await
+            .unwrap_err()
+            .contains("no token")
+    );
+    assert!(
+        call_with(node.port, &kept, "anvil_reset")
+            .await
+            .1
+            .contains("result")
+    );
+    node.kill().await;
+
+    let node = Running::start(dir, 3, &flags).await;
+    let url = format!("http://127.0.0.1:{}", node.port);
+    let listed = token(dir, &url, &["list"]).await.unwrap();
+    assert_eq!(listed, "gone  admin  suspended\nkept  cheat");
+    assert_eq!(call_with(node.port + 2, &gone, "evm_mine").await.0, 401);
+    token(dir, &url, &["revoke", "gone"]).await.unwrap();
+    let new = token(dir, &url, &["create", "gone", "--role", "read"])
+        .await
+        .unwrap();
+    assert_eq!(call_with(node.port + 2, &new, "eth_chainId").await.0, 200);
+}
+
+#[tokio::test]
+async fn a_node_that_is_cut_off_gives_a_token_only_its_health_metrics_and_status() {
+    for reads in ["linearizable", "local"] {
+        let cluster = Cluster::planned(&Options {
+            cluster: "write_timeout_ms = 1500",
+            ..Options::for_elections()
+        });
+        cluster.extend_config("[server]\nanonymous = 'cheat'");
+        cluster.edit_config(|text| text.replace("[chain]", &format!("reads = '{reads}'\n[chain]")));
+        let mut cluster = cluster.started().await;
+        let new = json!([{"name": "ci", "role": "admin"}]);
+        let secret = cluster.nodes[0]
+            .call_until_leader("cluster_createToken", new)
+            .await["token"]
+            .take();
+        let secret = secret.as_str().unwrap();
+        let port = cluster.nodes[0].rpc.port();
+        for node in &mut cluster.nodes[1..] {
+            node.kill().await;
+        }
+        let is_cut_off = async || call_with(port, secret, "cluster_artifacts").await.0 == 503;
+        assert!(eventually(is_cut_off).await);
+
+        for method in [
+            "eth_chainId",
+            "eth_accounts",
+            "cluster_tokens",
+            "cluster_heal",
+        ] {
+            assert_eq!(call_with(port, secret, method).await.0, 503, "{method}");
+        }
+        assert_eq!(call_with(port, "praline_00", "eth_chainId").await.0, 503);
+        let (status, body) = call_with(port, secret, "cluster_status").await;
+        assert!(status == 200 && body.contains("\"role\""), "{body}");
+        for (path, expected) in [
+            ("/healthz", 200),
+            ("/metrics", 200),
+            ("/backup", 503),
+            ("/api?module=contract", 503),
+        ] {
+            let response = raw_request(port, &format!("GET /t/{secret}{path}"), "", "").await;
+            assert_eq!(response.status, expected, "{path} with {reads} reads");
+        }
+    }
 }
 
 #[tokio::test]

@@ -6,6 +6,7 @@ use crate::harness::{
 use serde_json::{Value, json};
 use std::{fs, os::unix::fs::PermissionsExt as _};
 
+const OPEN: &str = "--anonymous=cheat";
 const RANDOM: &str = "--mnemonic-random";
 /// The first account of the default mnemonic.
 const PUBLIC: &str = "0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266";
@@ -39,7 +40,7 @@ fn phrase(program: &Program, identity: &Value) -> String {
 async fn one_process_keeps_its_identity_through_restarts_and_restores() {
     let dir = tempfile::tempdir().unwrap();
     let dir = dir.path();
-    let (program, node) = alone_with(&[], dir, &[RANDOM]).await;
+    let (program, node) = alone_with(&[], dir, &[RANDOM, OPEN]).await;
     let first = identity(&node).await;
     let words = phrase(&program, &first);
     assert_ne!(first["accounts"][0], PUBLIC);
@@ -72,7 +73,7 @@ async fn one_process_keeps_its_identity_through_restarts_and_restores() {
     )
     .await;
     assert!(
-        restored.stderr.contains("after it was made: gone"),
+        restored.stderr.contains("later revocation: gone"),
         "{restored:?}"
     );
     for flags in [
@@ -81,7 +82,7 @@ async fn one_process_keeps_its_identity_through_restarts_and_restores() {
         "--data-dir a",
         "--data-dir b --restore chain.backup --mnemonic-random",
     ] {
-        let flags: Vec<&str> = flags.split(' ').collect();
+        let flags: Vec<&str> = flags.split(' ').chain([OPEN]).collect();
         let (program, port) = listening(&[], dir, 1, &flags, &[]).await;
         assert_eq!(identity(&node_at(port)).await, first, "{flags:?}");
         assert_eq!(phrase(&program, &first), words);
@@ -90,7 +91,7 @@ async fn one_process_keeps_its_identity_through_restarts_and_restores() {
 
     // The chain has the phrase, too. A reset changes the instance id alone.
     fs::remove_file(dir.join("b/node1/mnemonic")).unwrap();
-    let (program, port) = listening(&[], dir, 1, &["--data-dir", "b", RANDOM], &[]).await;
+    let (program, port) = listening(&[], dir, 1, &["--data-dir", "b", RANDOM, OPEN], &[]).await;
     assert_eq!(phrase(&program, &first), words);
     node_at(port).ask("anvil_reset", json!([])).await;
     let reset = identity(&node_at(port)).await;
@@ -98,7 +99,7 @@ async fn one_process_keeps_its_identity_through_restarts_and_restores() {
     assert_ne!(reset["instance"], first["instance"]);
 
     let named = format!("{} junk", ["test"; 11].join(" "));
-    let (_program, node) = alone_with(&[], dir, &["--mnemonic", &named]).await;
+    let (_program, node) = alone_with(&[], dir, &["--mnemonic", &named, OPEN]).await;
     let accounts = node.ask("eth_accounts", json!([])).await;
     let accounts = accounts.as_array().unwrap();
     assert!(accounts.contains(&json!(PUBLIC)) && !accounts.contains(&first["accounts"][0]));

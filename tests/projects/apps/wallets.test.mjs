@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { JsonRpcProvider, Wallet, toQuantity } from 'ethers';
 import { startGateway } from '../../clients/lib/serve.mjs';
+import { adminUrl } from '../../clients/lib/serve.mjs';
 import { shellOf } from '../guides/reader.mjs';
 import { clientOf, startNode, temporary } from '../node.mjs';
 
@@ -86,7 +87,9 @@ for (const mode of ['--nodes 1', '--state chain.json', '--fork-url']) {
 }
 
 test('only a sender who asks for a lost block makes the node mine', async (t) => {
-  const { call, head, url, node } = await start(t, ['--keep-wallets', '--anonymous', 'read']);
+  const { url, node } = await start(t, ['--keep-wallets', '--anonymous', 'read']);
+  const { call } = clientOf(adminUrl(url));
+  const head = async () => Number(await call('eth_blockNumber'));
   await call('anvil_mine', 20);
   const falls = [
     ['anvil_rollback', () => 10, 'eth_getBalance', (block) => [wallet.address, block]],
@@ -102,8 +105,8 @@ test('only a sender who asks for a lost block makes the node mine', async (t) =>
 
     const params = paramsOf(toQuantity(highest));
     const body = JSON.stringify({ jsonrpc: '2.0', id: 1, method: read, params });
-    // A proxy's header makes this client a stranger.
-    await fetch(url, { method: 'POST', headers: { 'X-Forwarded-For': '192.0.2.1' }, body });
+    // Without the token, this client may only read.
+    await fetch(url, { method: 'POST', body });
     assert.equal(await call('eth_getBlockByNumber', toQuantity(highest + 1), false), null);
     assert.ok(lowered < highest);
     assert.equal(await head(), lowered);

@@ -55,7 +55,7 @@ export const GROUPS = {
   ],
   ganache: [
     { ...GANACHE.accounts, '--wallet.hdPath': ["m/44'/60'/1'/0", "m/44'/60'/0'/0/"] },
-    { ...GANACHE.keys, '--passphrase': ['secret'] },
+    GANACHE.keys,
     {
       ...GANACHE.gas,
       '--miner.callGasLimit': ['0x1fffffffffffff'],

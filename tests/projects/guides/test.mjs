@@ -91,6 +91,7 @@ const CAUSES = {
   'waits in the pool': `${SEND} --async --nonce 70 ${BOB}`,
   'chainId does not match': `cast rpc eth_estimateGas '{"to": "${BOB}", "chainId": "0x539"}'`,
   'This Host is not allowed': "cast rpc eth_chainId --rpc-headers 'Host: chain.example'",
+  'This Origin is not allowed': "cast rpc eth_chainId --rpc-headers 'Origin: https://app.example'",
   'the token is unknown, or was revoked': 'cast chain-id --rpc-url $URL/t/praline_0',
   'notifications not supported': 'cast rpc eth_subscribe newHeads',
   'header not found': `cast rpc eth_getBalance ${ALICE} 0x99`,

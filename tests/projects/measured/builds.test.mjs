@@ -227,7 +227,7 @@ test('no token gets a script, a test, another project or another file', FORGE, a
     'out/other/foundry.toml': '',
     'out/other/B.json': '{"abi": []}',
   });
-  const node = await measuring(t, cwd);
+  const node = await measuring(t, cwd, ['--anonymous', 'cheat']);
   const reader = clientOf(`${node.url}/t/${(await node.call('cluster_createToken', { name: 'reader', role: 'read' })).token}`);
   assert.deepEqual((await reader.call('cluster_artifacts')).map(({ path }) => path), ['A.sol/A.json']);
   for (const path of ['Deploy.s.sol/Deploy.json', 'Keys.sol/Keys.json', 'Checks.sol/Checks.json', 'A.t.sol/Test.json', 'keys.json', 'phrase.json', 'other/B.json']) {

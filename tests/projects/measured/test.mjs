@@ -224,7 +224,7 @@ test('a fork counts a call once, however many facts it lacks, and only the role 
   const network = await startNode(t, [...ALONE, '--no-artifacts']);
   const till = await deploy(network, 'Till');
   await send(network, request(till, 'add', 8));
-  const fork = await startNode(t, [...ALONE, '--fork-url', network.url, '--no-storage-caching', ...MEASURING], { cwd: here });
+  const fork = await startNode(t, [...ALONE, '--fork-url', network.url, '--no-storage-caching', '--anonymous', 'cheat', ...MEASURING], { cwd: here });
   assert.equal(Number(await fork.call('eth_call', request(till, 'half'))), 4);
   await send(fork, request(till, 'clear'));
   const as = async (role) => clientOf(`${fork.url}/t/${(await fork.call('cluster_createToken', { name: role, role })).token}`);

@@ -108,7 +108,7 @@ test('old and new contracts keep their stack traces without the project, on a ne
 
 test('a published project is read by cast, and by a fork that asks once', async (t) => {
   const cwd = temporary(t);
-  const network = await startNode(t, ['--nodes', '1', '--ephemeral', '--chain-id', '4242'], { cwd });
+  const network = await startNode(t, ['--nodes', '1', '--ephemeral', '--chain-id', '4242', '--anonymous', 'cheat'], { cwd });
   const call = /** @type {{to: string}} */ ((await failingCalls(network, plain))['inner call']);
   const token = (await network.call('cluster_createToken', { name: 'ci', role: 'cheat' })).token;
   const url = `${network.url}/t/${token}`;

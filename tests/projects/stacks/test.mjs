@@ -135,7 +135,7 @@ test('a call that fails only until a fork has fetched its facts is not reported'
   await network.call('anvil_setStorageAt', to, '0x0', `0x${'01'.repeat(32)}`);
   await network.call('evm_mine');
   const fork = await startNode(t, ['--nodes', '1', '--fork-url', network.url, '--artifacts', `${here}artifacts/plain`]);
-  // With the code at hand, no prediction fetches the slot.
+  // With the code at hand, only the call itself fetches the slot.
   await fork.call('eth_getCode', to);
   assert.equal(await fork.call('eth_call', { to }), '0x');
   assert.deepEqual(await fork.call('cluster_failedCalls'), []);

@@ -18,7 +18,7 @@ use alloy::{
     primitives::{Address, B256, Signature, U256, eip191_hash_message},
     signers::local::{
         LocalSignerError, MnemonicBuilder, PrivateKeySigner,
-        coins_bip39::{English, Entropy, Mnemonic},
+        coins_bip39::{English, Entropy, Mnemonic, Wordlist as _},
     },
 };
 use coins_bip32::xkeys::{Parent as _, XPriv};
@@ -40,9 +40,15 @@ const MAX_MESSAGE_CHARS: usize = 500;
 /// A key, mnemonic or message that cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum AccountError {
-    /// The mnemonic or the derivation path is invalid (BIP-39, BIP-32).
-    #[error("`{0}` is not a usable mnemonic or derivation path: {1}")]
-    Mnemonic(String, String),
+    /// A word of the mnemonic is unknown. The message leaves out all words, which may be secret.
+    #[error("word {0} of the mnemonic is not in BIP-39's English list")]
+    Word(usize),
+    /// The mnemonic has known words, but is not valid.
+    #[error("the mnemonic has a wrong checksum, or not 12, 15, 18, 21 or 24 words")]
+    Mnemonic,
+    /// The derivation path is invalid (BIP-32).
+    #[error("`{0}` is not a usable derivation path: {1}")]
+    Path(String, String),
     /// The entropy has an invalid length.
     #[error("the entropy of a mnemonic must be 16, 20, 24, 28 or 32 bytes, not {0}")]
     Entropy(usize),
@@ -60,7 +66,7 @@ pub enum AccountError {
     Signing(String),
 }
 
-/// A private key with its address. Every node prints these keys, so they are not secret.
+/// A private key with its address. The key may be a secret of the user.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, derive_more::Debug)]
 #[debug("DevAccount({})", address)]
 pub struct DevAccount {
@@ -94,20 +100,25 @@ impl DevAccount {
             prefix.push('/');
         }
         // A config file may have several blanks between words.
-        let words = phrase.split_whitespace().collect::<Vec<_>>().join(" ");
-        let unusable = |of: &str| {
-            let of = of.to_owned();
-            move |error: LocalSignerError| AccountError::Mnemonic(of, error.to_string())
+        let words: Vec<_> = phrase.split_whitespace().collect();
+        let bad_path = |error: LocalSignerError| AccountError::Path(path.into(), error.to_string());
+        let bad_phrase = |_| {
+            let unknown = words
+                .iter()
+                .position(|word| English::get_index(word).is_err());
+            unknown.map_or(AccountError::Mnemonic, |index| {
+                AccountError::Word(index + 1)
+            })
         };
         let parent = MnemonicBuilder::<English>::default()
-            .phrase(words.as_str())
+            .phrase(words.join(" "))
             .derivation_path(format!("{prefix}0"))
-            .map_err(unusable(path))?
+            .map_err(bad_path)?
             .build_parent_key()
-            .map_err(unusable(&words))?;
+            .map_err(bad_phrase)?;
         (0..count)
             .map(|index| {
-                let signer = parent.child(index as u32).map_err(unusable(path))?.signer();
+                let signer = parent.child(index as u32).map_err(bad_path)?.signer();
                 Ok(Self {
                     address: signer.address(),
                     key: signer.to_bytes(),
@@ -124,7 +135,9 @@ impl DevAccount {
     ) -> Result<Vec<Self>, AccountError> {
         const ROUNDS: u32 = 2048;
         let refused = match Self::from_mnemonic(phrase, path, count) {
-            Err(refused @ AccountError::Mnemonic(..)) => refused,
+            Err(
+                refused @ (AccountError::Word(_) | AccountError::Mnemonic | AccountError::Path(..)),
+            ) => refused,
             result => return result,
         };
         let seed =

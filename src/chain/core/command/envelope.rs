@@ -128,6 +128,8 @@ pub enum Extension {
     /// the clock was set back.
     #[doc(hidden)]
     KeepEarlierTime(u64),
+    /// Makes the token with this name valid again after a restore has suspended it.
+    ResumeToken(String),
 }
 
 /// A change that a node sends to the leader.
@@ -260,6 +262,7 @@ impl Chain {
             Extension::Mocks(change) => self.check_mocks(change),
             Extension::Catalogue(change) => self.check_catalogue(change),
             Extension::Policy(change) => self.check_policy(change),
+            Extension::ResumeToken(name) => self.tokens.check_exists(name),
             Extension::Refresh(refresh) | Extension::RefreshOnward(refresh) => {
                 self.try_refresh(refresh).map(drop)
             }
@@ -357,6 +360,9 @@ impl Chain {
                 chain
                     .refresh_onward(refresh, envelope.entry.proposed_at_ms, changes)
                     .map_err(ApplyError::Refused)?;
+            }
+            Extension::ResumeToken(name) => {
+                Arc::make_mut(&mut chain.appendix.suspended_tokens).remove(name);
             }
             Extension::LoadsKeepSnapshots => chain.appendix.loads_keep_snapshots = true,
             Extension::SeparateSnapshots => chain.appendix.separate_snapshots = true,

@@ -167,6 +167,7 @@ impl Extension {
             Self::KeepEarlierTime(_) => {
                 Kind::since(7, "keep an earlier time at a rollback").leaders_own()
             }
+            Self::ResumeToken(_) => Kind::since(8, "resume a token"),
         }
     }
 }

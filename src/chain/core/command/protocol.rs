@@ -13,7 +13,8 @@
 //! | 4 | 0.4.0 |
 //! | 5 | 0.5.0 |
 //! | 6 | 0.6.0 |
-//! | 7 | 0.7.0 |
+//! | 7 | 0.7.0 to 0.10.0 |
+//! | 8 | 0.11.0 |
 //!
 //! *Invariant.* A new rule, habit or step of a load does not compile before it has a protocol.
 

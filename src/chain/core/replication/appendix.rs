@@ -16,7 +16,7 @@ use super::{
 use crate::{BlockRules, cheats::snapshot_ids::SnapshotIds, spec::habits::LoggedHabits};
 use identity::{Instance, RandomAccounts};
 use serde::{Deserialize, Serialize};
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 /// The values of a chain that are newer than version 0.2.0.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -75,6 +75,9 @@ pub struct Appendix {
     /// The ids of the snapshots, where they differ from their keys.
     #[serde(skip_serializing_if = "SnapshotIds::is_empty")]
     pub(crate) snapshot_ids: SnapshotIds,
+    /// The names of the tokens that a restore has suspended.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) suspended_tokens: Arc<BTreeSet<String>>,
 }
 
 impl crate::Chain {

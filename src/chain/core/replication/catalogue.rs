@@ -338,12 +338,13 @@ impl Chain {
         Ok(())
     }
 
-    /// Creates or revokes a token. A later token of its name must not inherit its scope.
+    /// Creates or revokes a token. A later token of its name must inherit nothing from it.
     pub(super) fn change_token(&mut self, change: &TokenChange) -> Result<(), Rejection> {
         if let TokenChange::Revoke(name) = change {
             Arc::make_mut(&mut self.appendix.catalogue)
                 .scopes
                 .remove(name);
+            Arc::make_mut(&mut self.appendix.suspended_tokens).remove(name);
         }
         self.tokens.apply(change)
     }

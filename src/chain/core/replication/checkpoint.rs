@@ -272,6 +272,17 @@ pub fn without_plain_keys(checkpoint: &[u8]) -> Result<Vec<u8>, CheckpointError>
     encode(&wire, fork.as_ref()).map_err(malformed)
 }
 
+/// Returns the checkpoint of a backup with all its tokens suspended, for a restore.
+pub fn with_suspended_tokens(checkpoint: &[u8]) -> Result<Vec<u8>, CheckpointError> {
+    let (mut wire, fork) = decode(checkpoint)?;
+    if wire.tokens.is_empty() {
+        return Ok(checkpoint.to_vec());
+    }
+    let names = wire.tokens.iter().map(|token| token.name.clone());
+    wire.appendix.suspended_tokens = Arc::new(names.collect());
+    encode(&wire, fork.as_ref()).map_err(malformed)
+}
+
 impl Instance {
     /// Returns the checkpoint of a cluster with what a restore into another cluster needs.
     pub fn carry(checkpoint: &[u8], cluster: B256) -> Result<Vec<u8>, CheckpointError> {

@@ -148,7 +148,13 @@ impl Chain {
     pub(crate) fn stay_new(&mut self, before: &Self, extension: &Extension) {
         let is_setting = matches!(extension, Extension::Policy(change) if !change.has_cheats())
             || matches!(extension, Extension::AdoptHabits(..));
-        if !before.is_new() || !(is_setting || matches!(extension, Extension::Catalogue(_))) {
+        if !before.is_new()
+            || !(is_setting
+                || matches!(
+                    extension,
+                    Extension::Catalogue(_) | Extension::ResumeToken(_)
+                ))
+        {
             return;
         }
         self.startup.filling = before.startup.filling;

@@ -1,7 +1,8 @@
 //! The tokens of a cluster. Each gives its bearer a role at the RPC servers of all members.
 //!
 //! *Invariants.* The log and the chain have only the hash of a token's secret. Tokens belong to the cluster, not to its
-//! blocks: no revert, reset, fork or dump changes or contains them.
+//! blocks: no revert, reset, fork or dump changes or contains them. A backup knows of no later
+//! revocation, so a restore suspends all its tokens.
 
 use crate::{Chain, Rejection};
 use alloy::primitives::{B256, U256, hex, keccak256};
@@ -157,11 +158,14 @@ impl Tokens {
             TokenChange::Create(Token { name, .. }) if self.place(name).is_ok() => {
                 format!("there is a token `{name}` already; revoke it, or choose another name")
             }
-            TokenChange::Revoke(name) if self.place(name).is_err() => {
-                format!("there is no token `{name}`")
-            }
-            _ => return Ok(()),
+            TokenChange::Create(_) => return Ok(()),
+            TokenChange::Revoke(name) => return self.check_exists(name),
         }))
+    }
+
+    pub(crate) fn check_exists(&self, name: &str) -> Result<(), Rejection> {
+        let missing = |_| Rejection::InvalidValue(format!("there is no token `{name}`"));
+        self.place(name).map(drop).map_err(missing)
     }
 
     pub(crate) fn apply(&mut self, change: &TokenChange) -> Result<(), Rejection> {
@@ -187,6 +191,11 @@ impl Chain {
     /// Returns the tokens of the cluster.
     pub fn tokens(&self) -> &Tokens {
         &self.tokens
+    }
+
+    /// Returns whether a token comes from a backup, and has not been resumed.
+    pub fn is_suspended(&self, token: &str) -> bool {
+        self.appendix.suspended_tokens.contains(token)
     }
 }
 

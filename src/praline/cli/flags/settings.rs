@@ -20,6 +20,10 @@ use std::{
     env,
 };
 
+/// Lists the variables in which the npm and Python packages pass their callers' options, to keep
+/// them out of the process list. Keys in those variables count as given on the command line.
+const OPTIONS_VARIABLE: &str = "PRALINE_OPTION_VARIABLES";
+
 type Row = (&'static str, &'static str, &'static str);
 
 /// The commands that have a flag.
@@ -124,7 +128,7 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
         ("accounts.mnemonic", "-d --deterministic", "Use the mnemonic of `ganache --deterministic`: myth like … collect"),
         ("accounts.derivation_path", "--derivation-path <PATH>", "BIP-32 path of the dev accounts [default: m/44'/60'/0'/0/]"),
         ("chain.unlocked", "-u --unlock <ADDRESS>...", "Allow eth_sendTransaction from these addresses without their keys"),
-        ("chain.lock_accounts", "--lock", "With `--like ganache`, lock the dev accounts of a new chain, except those of `--unlock`"),
+        ("chain.lock_accounts", "--lock", "Lock the dev accounts at each start, except those of `--unlock`. This needs `--like ganache`"),
         ("chain.auto_impersonate", "--auto-impersonate --auto-unlock", "Send from any address without its key. This applies to eth_sendTransaction"),
         ("files.account_keys", "--account-keys-path <FILE>", "Write addresses and private keys to a JSON file, in ganache's format"),
     ]),
@@ -146,14 +150,14 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
     ]),
     ("Server", Of::Nodes, &[
         ("server.host", "--host <IP>...", "IP address to listen on. Pass 0.0.0.0 to allow other machines [default: 127.0.0.1]"),
-        ("server.cors=true server.allow_origin", "--allow-origin <ORIGIN>...", "Origins of web pages that may send requests [default: *]"),
+        ("server.cors=true server.allow_origin", "--allow-origin <ORIGIN>...", "Origins of web pages that may send requests, or `*` for all. Pages on localhost stay allowed, unless you name one of them [default: pages on localhost]"),
         ("server.cors=false", "--no-cors", "Refuse requests from web pages"),
         ("server.request_bytes_max=4294967295", "--no-request-size-limit", "Accept requests of more than 50 MiB"),
         ("server.cheats=false", "--no-cheats", "Refuse methods that change the chain without a transaction: evm_, anvil_, hardhat_, …"),
         ("server.allow_faults", "--allow-faults", "Allow fault injection: cluster_partition, cluster_delay, cluster_kill, …"),
         ("server.allow_remote_admin", "--allow-remote-admin", "Allow other machines to change members, inject faults, take backups and import keys"),
-        ("server.anonymous", "--anonymous <ROLE>", "Role of clients without a token, except programs on this machine: none, read, send (signed transactions) or cheat [default: cheat]"),
-        ("server.allowed_hosts", "--allowed-hosts <NAME>...", "Host names at which browsers may reach this server, in addition to localhost and IP addresses. `*` allows any name [default: `*` if `--host` allows other machines]"),
+        ("server.anonymous", "--anonymous <ROLE>", "Role of clients without a token: none, read, send (signed transactions) or cheat. A role below cheat also applies to programs on this machine. Tokens need this flag [default: cheat]"),
+        ("server.allowed_hosts", "--allowed-hosts <NAME>...", "Host names at which browsers may reach this server, in addition to localhost, IP addresses and the machine's name. `*` allows any name [default: `*` if `--host` allows other machines]"),
         ("server.rpc_endpoint", "--rpc-endpoint <PATH>", "Path of the RPC endpoint, for example /rpc [default: any path]"),
         ("server.branches", "--branches", "Serve a branch of the chain at each of the paths /1, /2, …, as prool expects. The first request creates the branch"),
         ("server.page=false", "--no-page", "Do not serve the block explorer"),
@@ -402,10 +406,14 @@ pub(super) fn add(command: Command) -> Command {
 
 /// Returns the keys that flags and variables set. A flag takes precedence over a variable.
 pub(in crate::cli) fn settings(command: &str, matches: &ArgMatches) -> Result<Settings, CliError> {
+    let options = env::var(OPTIONS_VARIABLE).unwrap_or_default();
     let mut settings = Settings::default();
     for flag in flags_of(command) {
         if let Some(text) = flag.variable()? {
             flag.apply(&text, &mut settings)?;
+            if !options.split(',').any(|name| name == flag.variable_name()) {
+                settings.mark_environment(flag.shown);
+            }
         }
     }
     for flag in flags_of(command) {

@@ -234,6 +234,14 @@ pub(in crate::cli) enum TokenAction {
         #[command(flatten)]
         node: OneNode,
     },
+    /// Make tokens valid again after the restore of a backup has suspended them
+    Resume {
+        /// Names of the tokens
+        #[arg(value_name = "NAME", required = true)]
+        names: Vec<String>,
+        #[command(flatten)]
+        node: OneNode,
+    },
     /// Revoke a token, and close its connections
     Revoke {
         /// Name of the token

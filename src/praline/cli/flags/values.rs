@@ -30,9 +30,7 @@ pub(super) fn given(flag: &str, text: &str) -> Result<Given, String> {
         "networks" => return networks(text).map(Given::Value),
         "mnemonic-random" => random_phrase(text)?,
         "mnemonic-seed-unsafe" => {
-            let seed = text
-                .parse()
-                .map_err(|_| format!("`{text}` is not a number"))?;
+            let seed = text.parse().or(Err("the seed is not a number"))?;
             mnemonic_from_seed(seed).map_err(|error| error.to_string())?
         }
         "seed" => mnemonic_from_ganache_seed(text).map_err(|error| error.to_string())?,
@@ -66,7 +64,8 @@ fn accounts(text: &str) -> Result<Value, String> {
             Some(digits) => U256::from_str_radix(digits, 16),
             None => U256::from_str_radix(wei, 10),
         };
-        let balance = balance.map_err(|_| format!("the balance `{wei}` is not a number of wei"))?;
+        // The text may be the next key, so the message leaves it out.
+        let balance = balance.or(Err("a key is not followed by a number of wei"))?;
         let mut account = Table::new();
         account.insert("private_key".to_owned(), (*key).into());
         account.insert("balance_ether".to_owned(), format_ether(balance).into());

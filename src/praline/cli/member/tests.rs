@@ -135,7 +135,8 @@ fn added_members_need_the_digest_of_the_initial_members_and_an_id_of_their_own()
 async fn a_new_member_is_waited_for_at_a_node_that_is_behind() {
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let url = format!("http://{}", listener.local_addr().unwrap());
+    // With a token, the command does not ask who owns the node.
+    let url = format!("http://{}/t/token", listener.local_addr().unwrap());
     let server = tokio::spawn(async move {
         for count in [1, 1, 2] {
             let (mut stream, _) = listener.accept().await.unwrap();

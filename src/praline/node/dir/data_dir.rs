@@ -13,6 +13,7 @@
 //!     restoring         exists until a backup is restored completely (see `restore`)
 //!     node.keys         the secret keys of all members, if `praline --nodes N` generated them (mode 0600)
 //!     mnemonic          the phrase of `--mnemonic-random` (mode 0600)
+//!     owner.json        the secret of a restricted node's owner, new at each start (mode 0600)
 //!     last-dump.json    the files that the member has loaded or dumped last
 //!     …                 the files of `storage`
 //! ```
@@ -45,9 +46,8 @@ use std::{
 };
 
 /// The format of a whole directory. It is raised before anything is written that an older version must not open.
-/// Format 3 has the log entries of version 0.2.0, and each later one those of the next version:
-/// format 8 is 0.7.0.
-const IDENTITY_FORMAT: u32 = 8;
+/// It is the protocol of the version that writes it, plus one: format 9 is that of 0.11.0.
+const IDENTITY_FORMAT: u32 = 9;
 pub(super) const IDENTITY_FILE: &str = "cluster.json";
 /// The settings of the last start.
 pub(crate) const SETTINGS_FILE: &str = "settings.json";

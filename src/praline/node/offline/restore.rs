@@ -394,12 +394,13 @@ async fn write_dirs(
     Ok(())
 }
 
-/// Names the tokens of a backup, which knows of no later revocation.
+/// Names the tokens of a backup, and says how to resume them.
 fn warn_of_tokens(chain: &Chain, printer: &Printer) {
     let names: Vec<&str> = chain.tokens().iter().map(|token| &*token.name).collect();
     if !names.is_empty() {
         printer.warning(&format!(
-            "the backup's tokens are valid, also those that were revoked after it was made: {}",
+            "the backup's tokens are suspended, because it knows of no later revocation: {}. Once \
+             the chain runs with `--anonymous`, resume each one with `praline token resume NAME`",
             names.join(", ")
         ));
     }

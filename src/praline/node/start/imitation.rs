@@ -1,7 +1,7 @@
-//! Completes a new chain as the imitated node does at its start, and leaves a stored one as it is.
+//! Does to a chain what the imitated node does at its start.
 
 use super::settings::write_with_retry;
-use crate::{config::Config, telemetry::Printer};
+use crate::{config::Config, node::NodeError, telemetry::Printer};
 use praline_chain::{
     Chain,
     command::{Cheat, Write},
@@ -33,8 +33,6 @@ pub(super) async fn complete_new_chain(config: &Config, backend: &dyn Backend, p
     let mut writes = Vec::new();
     if persona.is_some_and(|persona| persona.starts_like_ganache) {
         writes = writes_of_ganache(config, &chain);
-    } else if !config.locked_accounts.is_empty() {
-        printer.warning("`--lock` changes nothing without `--like ganache`; personal_lockAccount locks an account, on all nodes");
     }
     if persona.is_some_and(|persona| persona.starts_like_anvil) {
         writes.extend(chain.return_to_chosen_base_fee());
@@ -48,20 +46,23 @@ pub(super) async fn complete_new_chain(config: &Config, backend: &dyn Backend, p
     }
 }
 
-/// Returns the writes that lock the accounts on request, and mine a block on top of a fork.
+/// Locks the accounts of `--lock`. ganache does that at each start, also of a stored chain.
+pub(super) async fn lock_accounts(config: &Config, backend: &dyn Backend) -> Result<(), NodeError> {
+    let indexes = config.locked_accounts.iter();
+    for account in indexes.filter_map(|index| config.chain.accounts.get(*index)) {
+        let address = account.address;
+        let lock = Write::Cheat(Cheat::LockAccount { address });
+        write_with_retry(backend, lock)
+            .await
+            .map_err(NodeError::Lock)?;
+    }
+    Ok(())
+}
+
+/// Returns the writes that mine a block on top of a fork.
 fn writes_of_ganache(config: &Config, chain: &Chain) -> Vec<Write> {
     let spec = &config.chain;
-    let locked = config
-        .locked_accounts
-        .iter()
-        .filter_map(|index| spec.accounts.get(*index));
-    let mut writes: Vec<_> = locked
-        .map(|account| {
-            Write::Cheat(Cheat::LockAccount {
-                address: account.address,
-            })
-        })
-        .collect();
+    let mut writes = Vec::new();
     if chain
         .fork()
         .is_some_and(|fork| fork.point().number == chain.head().header.number)

@@ -8,6 +8,7 @@
 //! Signals, the banner and the end of the process are the caller's.
 
 pub(super) mod chains;
+mod exposure;
 pub(super) mod genesis;
 mod identity;
 mod imitation;
@@ -27,6 +28,7 @@ use super::{
     listeners::{Listeners, PortChoice},
     nodes::{Declared, Nodes, Shared},
     offline::restore::restore_for_start,
+    owner::OwnerFile,
     slot::{self, Slot},
 };
 use crate::{
@@ -42,7 +44,7 @@ use praline_net::LocalPeers;
 use praline_replica::api::Backend as _;
 use praline_types::task::set_blocking_runner;
 use settings::Changes;
-use std::{path::PathBuf, sync::Arc, time::Duration};
+use std::{net::SocketAddr, path::PathBuf, sync::Arc, time::Duration};
 
 /// The time after which a start watches the cluster, and prints which members it waits for.
 const SILENT_START: Duration = Duration::from_secs(1);
@@ -74,6 +76,7 @@ pub(crate) async fn start(
     mnemonic: Mnemonic,
     printer: &Printer,
 ) -> Result<Nodes, NodeError> {
+    refuse_exposure(&config, &members).await?;
     let slots = open(&mut config, &members, printer).await?;
     let dirs = slots.iter().filter_map(|slot| slot.data.dir());
     let surveys = dirs
@@ -107,6 +110,7 @@ pub(crate) async fn start(
         chains: chains::settings(&config),
         output: Output::new(&config.display, printer),
         printer: printer.clone(),
+        owner: owner_file(&config, &slots, printer),
         config,
         cluster,
         root,
@@ -135,12 +139,45 @@ pub(crate) async fn start(
             compared: config.compared_keys(),
         });
         shared.config = policy::with_settings_in_force(config, replica);
+        exposure::check_own_keys(&shared.config)?;
+        exposure::check_tokens(&shared.config, &replica.local())?;
     }
     complete(&shared, &members, continues).await?;
     if let Some(first) = members.first().zip(rows.first()) {
         shared.client_memory = wallets::resume(&shared, first, continues).await?;
     }
     Nodes::serve(Arc::new(shared), members, rows, dumps, continues).await
+}
+
+/// Makes the checks that need no chain, before any directory or socket is opened.
+async fn refuse_exposure(config: &Config, members: &Members) -> Result<(), NodeError> {
+    exposure::check_own_keys(config)?;
+    let surveys = match members {
+        Members::One { .. } if !config.locked_accounts.is_empty() => {
+            return Err(NodeError::LockNeedsAll);
+        }
+        Members::One { root, .. }
+        | Members::All {
+            root: DataRoot::Kept(root),
+            ..
+        } => DirSurvey::of_members(config, root),
+        Members::All { .. } => Vec::new(),
+    };
+    exposure::check_member_keys(config, &surveys).await
+}
+
+/// Gives the owner of a restricted node a way to prove that. Tokens work without it.
+fn owner_file(config: &Config, slots: &[Slot], printer: &Printer) -> Option<OwnerFile> {
+    if !config.server.is_restricted() {
+        return None;
+    }
+    let ports = slots.iter().map(|slot| slot.listeners.rpc_address.port());
+    let hosts = &config.server.host;
+    let addresses = ports.flat_map(|port| hosts.iter().map(move |ip| SocketAddr::new(*ip, port)));
+    let dir = slots.first().and_then(|slot| slot.data.path());
+    OwnerFile::create(dir, addresses.chain(config.gateway).collect())
+        .inspect_err(|error| printer.warning(&format!("Praline's commands need a token: {error}")))
+        .ok()
 }
 
 /// Does what follows the initialization of the main chain, before any client is served.
@@ -155,6 +192,7 @@ async fn complete(shared: &Shared, members: &[Member], continues: bool) -> Resul
     if !is_alone && !continues {
         imitation::complete_new_chain(config, member.backend(), printer).await;
     }
+    imitation::lock_accounts(config, member.backend()).await?;
     chains::create(config, member.backend(), is_alone, printer).await
 }
 

@@ -63,6 +63,7 @@ fn methods_that_take_a_passphrase_or_a_key_are_marked() {
         "cluster_createToken",
         "cluster_tokens",
         "cluster_revokeToken",
+        "cluster_resumeToken",
         "anvil_reset",
         "anvil_setRpcUrl",
     ];

@@ -197,7 +197,7 @@ async fn artifact_at(
     with_sources: Option<bool>,
     state: NamingState,
 ) -> RpcResult {
-    with_facts(&call, None, |call| async move {
+    with_facts(&call, |call| async move {
         let lookup = call.lookup();
         let own = call.clone();
         let read = call.run_on_view(move |view| {

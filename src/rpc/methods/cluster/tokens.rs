@@ -19,6 +19,7 @@ pub(super) const METHODS: &[Method] = methods![
     tokens "cluster_createToken" => create;
     tokens beside_reads "cluster_tokens" => list;
     tokens "cluster_revokeToken" => revoke;
+    tokens "cluster_resumeToken" => resume;
 ];
 
 /// The parameter of `cluster_createToken`: `{name, role, only}`.
@@ -64,6 +65,12 @@ fn refuse_branch(call: &Call) -> Result<(), RpcError> {
 async fn create(call: Call, NewToken { name, role, only }: NewToken) -> RpcResult {
     refuse_branch(&call)?;
     tokens::check_name(&name).map_err(RpcError::invalid_params)?;
+    if !call.node.has_anonymous_flag {
+        return Err(RpcError::server(
+            "a token restricts nobody while clients can leave it out; restart every node with \
+             `--anonymous ROLE`, which is none, read, send, or cheat to keep the chain open",
+        ));
+    }
     let secret = tokens::secret(call.random().await?);
     let token = Token::new(name.clone(), role, &secret);
     match only {
@@ -87,7 +94,8 @@ async fn create(call: Call, NewToken { name, role, only }: NewToken) -> RpcResul
     }))
 }
 
-/// Returns `[{name, role}]`, sorted by name. A token for some chains has `only`.
+/// Returns `[{name, role}]`, sorted by name. A token for some chains has `only`, and one from a
+/// backup may be `suspended`.
 async fn list(call: Call) -> RpcResult {
     refuse_branch(&call)?;
     let chain = call.chain().await?;
@@ -97,6 +105,9 @@ async fn list(call: Call) -> RpcResult {
                 Object::write(list.next(), |o| {
                     o.text("name", &token.name);
                     o.text("role", token.role.name());
+                    if chain.is_suspended(&token.name) {
+                        o.bool("suspended", true);
+                    }
                     if let Some(scope) = chain.catalogue().scope(&token.name) {
                         o.list("only", |list| {
                             scope
@@ -115,5 +126,13 @@ async fn revoke(call: Call, name: String) -> RpcResult {
     refuse_branch(&call)?;
     tokens::check_name(&name).map_err(RpcError::invalid_params)?;
     call.write(Write::Token(TokenChange::Revoke(name))).await?;
+    Ok(Json::raw("true"))
+}
+
+/// Makes a token valid again after a restore has suspended it.
+async fn resume(call: Call, name: String) -> RpcResult {
+    refuse_branch(&call)?;
+    tokens::check_name(&name).map_err(RpcError::invalid_params)?;
+    call.write(Extension::ResumeToken(name)).await?;
     Ok(Json::raw("true"))
 }

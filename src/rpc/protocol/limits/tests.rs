@@ -143,7 +143,7 @@ async fn a_refusal_names_its_key_with_a_code_that_clients_do_not_retry() {
         ("response_bytes_max", "eth_accounts", json!([])),
     ] {
         let limits = limits_of(json!({key: 2}));
-        let servers = Servers::with(limits, crate::Allowed::Any).await;
+        let servers = Servers::with(limits).await;
         let call = json!({"id": 1, "method": method, "params": params}).to_string();
         let response: Value = serde_json::from_str(&servers.post(1, &call).await).unwrap();
         let (code, message) = (

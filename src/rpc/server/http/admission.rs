@@ -1,9 +1,9 @@
 //! Admits or rejects a request, based on its token, its `Host` and its `Origin`.
 
 use super::{
-    beacon,
-    client::{self, host_name},
-    opens_websocket, page,
+    beacon, client, explorer,
+    origins::{self, Origins},
+    page,
     parts::Parts,
     probes::{HEALTH, METRICS, READY},
     response::{JSON, plain, text},
@@ -17,7 +17,6 @@ use crate::{
         response::{Reply, ResponsePayload},
     },
     server::{
-        config::Allowed,
         gateway::wire,
         shared::{Link, Shared},
         socket::websocket,
@@ -28,7 +27,7 @@ use hyper::{
     body::Incoming,
     header::{self, HeaderValue},
 };
-use std::{net::IpAddr, sync::Arc};
+use std::sync::Arc;
 
 /// Restores the `Host` that a gateway's client has sent, so that the usual checks apply to it.
 /// Returns a refusal if the gateway serves another cluster.
@@ -58,13 +57,21 @@ pub(super) fn enter_from_gateway(
     None
 }
 
-/// Returns the caller of a request, and the reason if it is denied.
+/// The decision about a request.
+pub(super) struct Admission {
+    pub(super) caller: Caller,
+    /// The response, if the request is not admitted.
+    pub(super) refusal: Option<Response<Parts>>,
+    /// The `Origin` of a page that may read the response.
+    pub(super) reader: Option<HeaderValue>,
+}
+
+/// Finds the caller of a request, and decides by its token and its `Origin` whether it may go on.
 pub(super) async fn admit(
     request: &mut Request<Incoming>,
     link: &Link,
     shared: &Shared,
-) -> (Caller, Option<Denied>) {
-    let context = shared.main();
+) -> Admission {
     // The page at `/t/TOKEN` finds its scripts at `/t/page/…`.
     let is_asset = shared.page && page::asset(request.uri().path()).is_some();
     let is_in_path = token::is_in_path(request.uri().path(), shared.endpoint.as_deref());
@@ -73,46 +80,100 @@ pub(super) async fn admit(
     } else {
         token::take(request, is_in_path)
     };
-    let is_probe = is_asset || [HEALTH, READY].contains(&request.uri().path());
-    let is_public = match *request.method() {
-        // A browser sends no credentials with a preflight.
-        Method::OPTIONS => true,
-        Method::GET | Method::HEAD => is_probe && !websocket::is_upgrade(request),
-        _ => false,
-    };
-    let (grant, denied) = match secret.as_deref().filter(|_| !is_public) {
-        Some(secret) => match token::grant(secret, context).await {
+    let is_get = matches!(*request.method(), Method::GET | Method::HEAD);
+    let is_plain_get = is_get && !websocket::is_upgrade(request);
+    let is_probe = is_plain_get && [HEALTH, READY].contains(&request.uri().path());
+    // A browser sends no credentials with a preflight.
+    let is_preflight = *request.method() == Method::OPTIONS;
+    let is_public = is_preflight || is_probe || (is_plain_get && is_asset);
+
+    let (grant, mut denied) = match secret.as_deref().filter(|_| !is_public) {
+        Some(secret) => match token::grant(secret, shared.main()).await {
             Ok(grant) => (grant, None),
             Err(denied) => (None, Some(denied)),
         },
         None => (None, None),
     };
-    let mut caller = client::caller(request.headers(), grant, link, shared);
+    let mut caller = client::caller(request, grant, link, shared);
     if let (true, Some(secret), Some(url)) = (is_in_path, secret, &mut caller.server_url) {
         // Keep the token in the base URL, so that the URL of a new branch works for the client that created it.
         *url = [&**url, token::PATH, &secret].concat().into();
     }
-    let is_missing = !is_public && context.node.policy.role_of(&caller).is_none();
-    let denied = denied.or(is_missing.then_some(Denied::Missing));
-    if denied.is_none()
-        && !is_public
-        && caller.quota.group.is_anonymous()
-        && !context.backend.local().tokens().is_empty()
-    {
-        let Ok(place) = Arc::clone(&shared.guests).try_acquire_owned() else {
-            return (caller, Some(Denied::TooManyGuests));
+
+    let headers = request.headers();
+    let has_token = caller.grant.is_some()
+        || (is_preflight && (is_in_path || origins::announces_token(headers)));
+    let is_welcome = caller.is_quiet || shared.origins.admit(headers, has_token);
+    if denied.is_none() && !is_welcome && !is_probe {
+        origins::report_refusal(headers);
+        let message =
+            "This Origin is not allowed; name it with `--allow-origin` or in the config.\n";
+        return Admission {
+            caller,
+            refusal: Some(text(StatusCode::FORBIDDEN, message)),
+            reader: None,
         };
-        caller.guest = Some(Arc::new(place));
     }
-    (caller, denied)
+
+    if denied.is_none() && !is_public {
+        denied = match &caller.grant {
+            Some(_) if may_show_status(request, shared) => None,
+            Some(grant) => Box::pin(token::confirm(grant, shared.main())).await.err(),
+            None => admit_anonymous(headers, &mut caller, shared).err(),
+        };
+    }
+    Admission {
+        caller,
+        refusal: denied.as_ref().map(deny),
+        reader: headers.get(header::ORIGIN).filter(|_| is_welcome).cloned(),
+    }
+}
+
+/// Returns whether a request may ask for the metrics or the status, which a node shows even while
+/// it is cut off. The dispatcher confirms the token of every other call.
+fn may_show_status(request: &Request<Incoming>, shared: &Shared) -> bool {
+    let path = request.uri().path();
+    match *request.method() {
+        Method::GET | Method::HEAD => path == METRICS && !websocket::is_upgrade(request),
+        Method::POST => {
+            Target::of(path, shared) == Target::Main && !explorer::is_asked(request, shared)
+        }
+        _ => false,
+    }
+}
+
+/// Admits a caller without a token, and gives it a place among the guests if it needs one.
+fn admit_anonymous(
+    headers: &HeaderMap,
+    caller: &mut Caller,
+    shared: &Shared,
+) -> Result<(), Denied> {
+    let context = shared.main();
+    let has_tokens = !context.backend.local().tokens().is_empty();
+    // The start refuses both cases, but cannot see another member's token or a separate gateway.
+    if !context.node.has_anonymous_flag {
+        if has_tokens {
+            return Err(Denied::TokensWithoutRole);
+        }
+        if shared.has_own_keys && caller.is_forwarded && headers.contains_key(wire::CLUSTER) {
+            return Err(Denied::OwnKeysWithoutRole);
+        }
+    }
+
+    context.node.policy.role_of(caller).ok_or(Denied::Missing)?;
+    if has_tokens && caller.quota.group.is_anonymous() {
+        let place = Arc::clone(&shared.guests).try_acquire_owned();
+        caller.guest = Some(Arc::new(place.or(Err(Denied::TooManyGuests))?));
+    }
+    Ok(())
 }
 
 /// Returns the response for a denied caller. It has both a status and a JSON-RPC error, because clients show one or the
 /// other.
-pub(super) fn deny(denied: &Denied) -> Response<Parts> {
-    let error = match denied {
-        Denied::Missing | Denied::Unknown => RpcError::unauthorized(denied.to_string()),
-        Denied::Unconfirmed | Denied::TooManyGuests => RpcError::limit_exceeded(denied.to_string()),
+fn deny(denied: &Denied) -> Response<Parts> {
+    let error = match denied.status() {
+        StatusCode::UNAUTHORIZED => RpcError::unauthorized(denied.to_string()),
+        _ => RpcError::limit_exceeded(denied.to_string()),
     };
     let mut response = with_status(denied.status(), error);
     let scheme = HeaderValue::from_static("Bearer");
@@ -132,52 +193,41 @@ fn with_status(status: StatusCode, error: RpcError) -> Response<Parts> {
     plain(status, body.into(), Some(JSON))
 }
 
-/// Returns the response to a request that the config does not allow. `is_page`: it asks for a file of the page.
+/// Refuses an unknown `Host`, and the requests that a web page can send without an `Origin`.
 pub(super) fn refusal(
     request: &Request<Incoming>,
     target: Target<'_>,
     caller: &Caller,
-    is_page: bool,
     shared: &Shared,
 ) -> Option<Response<Parts>> {
-    let (path, headers) = (request.uri().path(), request.headers());
+    let path = request.uri().path();
+    let headers = request.headers();
+    // At these paths a `GET` starts or stops an instance, and any page can send one by loading an
+    // image.
+    let is_of_pool = matches!(target, Target::Instance(_) | Target::Command(..))
+        && *request.method() != Method::OPTIONS;
     let is_beacon = path.starts_with(beacon::PREFIX);
-    let is_rebound = (is_beacon || path == METRICS)
-        && client::may_be_rebound(headers, &shared.origins, &shared.hosts);
-    if is_rebound || !host_is_allowed(request, &shared.hosts) {
+
+    // A page can change its `User-Agent`, but only a user who has excluded local pages wants
+    // programs refused for that reason.
+    let is_suspect = ((is_beacon || path == METRICS) && shared.origins.is_strict())
+        || ((is_beacon || is_of_pool)
+            && client::is_browser(headers)
+            && caller.grant.is_none()
+            && shared.origins != Origins::Any);
+    let is_rebound = is_suspect && client::may_be_rebound(headers, &shared.hosts);
+    if is_rebound || !shared.hosts.accept(client::host(headers)) {
         return Some(text(
             StatusCode::FORBIDDEN,
             "This Host is not allowed; add its name with `--allowed-hosts` or in the config.\n",
         ));
     }
-    // At these paths a `GET` starts or stops an instance, and any page can send one without an `Origin` by loading an
-    // image.
-    let is_of_pool = matches!(target, Target::Instance(_) | Target::Command(..))
-        && *request.method() != Method::OPTIONS;
+
     let hides_origin = caller.client == Client::Page && !headers.contains_key(header::ORIGIN);
-    let is_call =
-        *request.method() == Method::POST || opens_websocket(request, shared) || is_of_pool;
-    let is_allowed = client::page_is_allowed(headers, &shared.origins, caller.is_quiet)
-        && !(is_of_pool && hides_origin);
-    ((is_call || is_page || is_beacon) && !is_allowed).then(|| {
+    (is_of_pool && hides_origin).then(|| {
         text(
             StatusCode::FORBIDDEN,
-            "This Origin is not allowed; name it with `--allow-origin` or in the config.\n",
+            "A web page must send its Origin to use the pool.\n",
         )
     })
-}
-
-pub(super) fn host_is_allowed(request: &Request<Incoming>, allowed: &Allowed) -> bool {
-    let Allowed::Only(list) = allowed else {
-        return true;
-    };
-    let host = request.headers().get(header::HOST);
-    let host = host.and_then(|host| host.to_str().ok()).unwrap_or_default();
-    let name = host_name(host);
-    // DNS rebinding always uses a name. Simple scripts send an IP address or no `Host`.
-    name.is_empty()
-        || name.parse::<IpAddr>().is_ok()
-        || list
-            .iter()
-            .any(|allowed| allowed.eq_ignore_ascii_case(name))
 }

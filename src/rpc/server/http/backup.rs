@@ -7,7 +7,7 @@
 //! *Invariant.* Memory holds a few chunks of at most 1 MiB, independent of the chain's size and the client's speed.
 
 use super::{
-    client::{is_browser, is_own_name},
+    client::{host, is_browser},
     parts::Parts,
 };
 use crate::{
@@ -63,10 +63,8 @@ pub(super) async fn respond(
     caller: &Caller,
     shared: &Arc<Shared>,
 ) -> Result<Response<ResponseBody>, (StatusCode, String)> {
-    let host = headers.get(header::HOST);
-    let host = host.and_then(|host| host.to_str().ok()).unwrap_or_default();
     // A page with a rebound name sends no `Origin` here.
-    let is_named = is_own_name(host, &shared.hosts);
+    let is_named = shared.hosts.is_own(host(headers));
     let policy = shared.main().node.policy;
     // A page that could read the response is recognized by its `Origin` or its host name. An image request over plain
     // HTTP has neither. Its page cannot read the response, but would still start a backup, so it is recognized by
@@ -74,7 +72,9 @@ pub(super) async fn respond(
     let has_token = caller.grant.is_some();
     let may_be_page = !has_token && (is_browser(headers) || !is_named);
     if may_be_page || policy.check("a backup", Access::Admin, caller).is_err() {
-        let message = if is_named || has_token {
+        let message = if policy.is_restricted() && !may_be_page {
+            "A backup needs a token of the role `admin`, or `praline backup` run by the node's user."
+        } else if is_named || has_token {
             "A backup is for programs on the node's own machine: run `praline backup` there or with a token of the role \
              `admin`, or start the node with `--allow-remote-admin`."
         } else {

@@ -43,7 +43,9 @@ pub(super) async fn respond(
     let (limits, memory) = (&endpoint.node().limits, shared.incoming(caller));
     let key = request.headers().get(IDEMPOTENCY_KEY);
     let key = key.map(HeaderValue::as_bytes).filter(|key| !key.is_empty());
-    let may_move = caller.is_forwarded && endpoint.node().peers().is_some();
+    // A token that this member cannot confirm gets status 503, too.
+    let may_move =
+        (caller.is_forwarded || caller.grant.is_some()) && endpoint.node().peers().is_some();
     let ticket = ticket_of(&request);
     let attempt = (key.is_some() || may_move).then(|| {
         Arc::new(if request.headers().contains_key(wire::CLUSTER) {

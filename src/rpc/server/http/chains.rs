@@ -71,7 +71,7 @@ pub(super) async fn enter(
     caller
         .check_chain(Some(name.as_str()).filter(|_| rest != METRICS))
         .map_err(forbid)?;
-    if let Some(response) = refusal(request, Target::of(&rest, shared), caller, false, shared) {
+    if let Some(response) = refusal(request, Target::of(&rest, shared), caller, shared) {
         return Err(response);
     }
     if rest.ends_with(BACKUP) {

@@ -11,17 +11,17 @@ use crate::{
     },
     protocol::limits::Group,
     server::{
-        config::Allowed,
+        config::Hosts,
         gateway::wire,
         shared::{Link, Shared},
     },
 };
 use hyper::{
-    HeaderMap,
+    HeaderMap, Request,
     header::{self, HeaderValue},
 };
 use std::{
-    net::{IpAddr, SocketAddr},
+    net::SocketAddr,
     path::Path,
     sync::{Arc, LazyLock},
 };
@@ -35,21 +35,23 @@ const EXTENSIONS: [&str; 3] = [
     "safari-web-extension://",
 ];
 
-/// Returns the caller of a request with these headers and this token, which came over this connection.
-pub(crate) fn caller(
-    headers: &HeaderMap,
+/// Returns the caller of a request with this token, which came over this connection.
+pub(crate) fn caller<B>(
+    request: &Request<B>,
     grant: Option<Grant>,
     link: &Link,
     shared: &Shared,
 ) -> Caller {
+    let headers = request.headers();
     let context = shared.main();
     let is_own_page = is_own_page(headers, &shared.hosts, || {
         let members = context.backend.status().members.into_iter();
         members.map(|member| member.member.rpc_address).collect()
     });
-    let client = of(headers, link.is_local, is_own_page);
+    let is_local = super::owner::is_trusted(request, link, shared);
+    let client = of(headers, is_local, is_own_page);
     let is_forwarded = client != Client::Local && is_forwarded(headers);
-    let group = place(headers, client, link.is_local).with_token(grant.is_some());
+    let group = place(headers, client, is_local).with_token(grant.is_some());
     let quota = context.node.workers.quota(group);
     let threads = match group {
         Group::ForeignPages => &quota.threads,
@@ -149,13 +151,23 @@ fn is_foreign(headers: &HeaderMap, client: Client) -> bool {
     let origin = origin
         .and_then(|value| value.to_str().ok())
         .unwrap_or_default();
-    let address = origin.split_once("://").map_or("", |(_, address)| address);
-    client == Client::Page && !is_extension(origin.as_bytes()) && !is_loopback(address)
+    client == Client::Page && !is_extension(origin) && !is_loopback_origin(origin)
 }
 
-fn is_extension(origin: &[u8]) -> bool {
-    let mut prefixes = EXTENSIONS.iter();
-    prefixes.any(|prefix| origin.starts_with(prefix.as_bytes()))
+pub(super) fn is_extension(origin: &str) -> bool {
+    EXTENSIONS.iter().any(|prefix| origin.starts_with(prefix))
+}
+
+/// Returns whether a page comes from the browser's own machine. Browsers resolve the names below
+/// `localhost` themselves, and some servers print the address 0.0.0.0.
+pub(super) fn is_loopback_origin(origin: &str) -> bool {
+    let host = origin_host(origin);
+    praline_types::is_loopback_host(host) || host.ends_with(".localhost") || host == "0.0.0.0"
+}
+
+/// Returns the name or the address in an origin.
+pub(super) fn origin_host(origin: &str) -> &str {
+    host_name(origin.split_once("://").map_or("", |(_, address)| address))
 }
 
 /// Returns whether an address, with or without a port, is a loopback address.
@@ -174,11 +186,7 @@ fn is_from_page(headers: &HeaderMap, is_own_page: bool) -> bool {
 
 /// Returns whether the page of a member sent the request. `hosts` are this server's names, and `members` returns the
 /// addresses of all members' servers.
-fn is_own_page(
-    headers: &HeaderMap,
-    hosts: &Allowed,
-    members: impl FnOnce() -> Vec<String>,
-) -> bool {
+fn is_own_page(headers: &HeaderMap, hosts: &Hosts, members: impl FnOnce() -> Vec<String>) -> bool {
     let text = |name| headers.get(name).and_then(|value| value.to_str().ok());
     let Some(origin) = text(header::ORIGIN) else {
         return false;
@@ -189,11 +197,11 @@ fn is_own_page(
     };
     if text(header::HOST) == Some(authority) {
         // Under DNS rebinding, `Origin` also equals `Host`, so check the name itself.
-        return is_own_name(authority, hosts);
+        return hosts.is_own(authority);
     }
     // Members that listen on all interfaces have loopback addresses. Their pages have the name that reached this one.
     let is_this_machine = text(header::HOST)
-        .is_some_and(|host| host_name(host) == host_name(authority) && is_own_name(host, hosts));
+        .is_some_and(|host| host_name(host) == host_name(authority) && hosts.is_own(host));
     members().iter().any(|member| {
         is_same_server(member, authority)
             || (is_this_machine && is_loopback(member) && port(member) == port(authority))
@@ -210,26 +218,10 @@ fn is_same_server(one: &str, other: &str) -> bool {
         || (is_loopback(one) && is_loopback(other) && port(one) == port(other))
 }
 
-/// Returns whether `Host` can only refer to this server. A name that is merely allowed may have been rebound.
-pub(super) fn is_own_name(host: &str, hosts: &Allowed) -> bool {
-    let name = host_name(host);
-    let is_named = match hosts {
-        Allowed::Any => false,
-        Allowed::Only(list) => list
-            .iter()
-            .any(|allowed| allowed.eq_ignore_ascii_case(name)),
-    };
-    is_named || name.eq_ignore_ascii_case("localhost") || name.parse::<IpAddr>().is_ok()
-}
-
-/// Returns whether the sending page, if any, may use the server. CORS alone would hide the response, but still let the
-/// request run.
-pub(super) fn page_is_allowed(headers: &HeaderMap, origins: &Allowed, is_own_page: bool) -> bool {
-    let (Allowed::Only(list), Some(origin)) = (origins, headers.get(header::ORIGIN)) else {
-        return true;
-    };
-    let origin = origin.as_bytes();
-    list.iter().any(|allowed| allowed.as_bytes() == origin) || is_extension(origin) || is_own_page
+/// Returns the `Host` of a request, which is empty if there is none.
+pub(super) fn host(headers: &HeaderMap) -> &str {
+    let host = headers.get(header::HOST);
+    host.and_then(|host| host.to_str().ok()).unwrap_or_default()
 }
 
 /// Returns whether `User-Agent` names a browser. A page can change that header on requests whose response it may read,
@@ -239,15 +231,13 @@ pub(super) fn is_browser(headers: &HeaderMap) -> bool {
     agent.is_some_and(|agent| agent.as_bytes().starts_with(b"Mozilla/"))
 }
 
-/// Returns whether a `GET` may come from a disallowed page whose host name was rebound to this server. Such a page
-/// sends no `Origin`, can set `User-Agent`, and is not restricted by CORS. Only `Host` reveals it, so a program that
+/// Returns whether a `GET` may come from a page whose host name was rebound to this server. Such a
+/// page sends no `Origin`, and is not restricted by CORS. Only `Host` reveals it, so a program that
 /// uses an unlisted name looks the same.
-pub(super) fn may_be_rebound(headers: &HeaderMap, origins: &Allowed, hosts: &Allowed) -> bool {
-    let host = headers.get(header::HOST);
-    let host = host.map(|host| host.to_str().unwrap_or_default());
-    matches!(origins, Allowed::Only(_))
-        && !headers.contains_key(header::ORIGIN)
-        && host.is_some_and(|host| !is_own_name(host, hosts))
+pub(super) fn may_be_rebound(headers: &HeaderMap, hosts: &Hosts) -> bool {
+    !headers.contains_key(header::ORIGIN)
+        && headers.contains_key(header::HOST)
+        && !hosts.is_own(host(headers))
 }
 
 /// Returns the name in `name:port` or `[address]:port`.

@@ -1,5 +1,5 @@
 //! Serves HTTP like other dev nodes: a `POST` to any path is JSON-RPC, with any `Content-Type`. JSON-RPC responses have
-//! status 200, even errors. Pages of any origin may read them, unless the config restricts origins.
+//! status 200, even errors.
 
 mod admission;
 mod backup;
@@ -7,8 +7,9 @@ mod beacon;
 pub(super) mod call;
 mod chains;
 pub(crate) mod client;
-mod cors;
 mod explorer;
+pub(crate) mod origins;
+pub(crate) mod owner;
 pub(crate) mod page;
 pub(crate) mod parts;
 mod pool;
@@ -26,10 +27,10 @@ use super::{
     socket::websocket,
 };
 use crate::{
-    context::{access::Client, call::Call, caller::Caller},
+    context::{access::Client, call::Call, caller::Caller, peers::Opening},
     endpoint::Endpoint,
 };
-use admission::{admit, deny, host_is_allowed, refusal};
+use admission::{Admission, admit, refusal};
 use backup::ResponseBody;
 use http_body_util::Either;
 use hyper::{
@@ -37,14 +38,12 @@ use hyper::{
     body::{Bytes, Incoming},
     header::{self, HeaderValue},
 };
+use owner::SECRET_PATH;
 use parts::Parts;
 use probes::{HEALTH, METRICS, READY, metrics, ready};
 use response::{JSON, TEXT, crowded, plain, text};
 use route::{RouteError, Target};
 use std::{convert::Infallible, sync::Arc};
-
-/// The beginning of an endpoint path that is a secret from local programs, too.
-const SECRET_PATH: &str = "/secret/";
 
 /// Handles a gateway's attempt for as long as the gateway wants it. The request carries its
 /// [`Fence`] on as an extension, for work that outlives the response.
@@ -95,9 +94,13 @@ pub(super) async fn respond(
             request.headers().get(header::AUTHORIZATION).cloned(),
         )
     });
-    let (caller, denied) = admit(&mut request, link, shared).await;
-    let entered = match &denied {
-        Some(denied) => Err(deny(denied)),
+    let Admission {
+        caller,
+        refusal: denied,
+        reader,
+    } = admit(&mut request, link, shared).await;
+    let entered = match denied {
+        Some(response) => Err(response),
         None => chains::enter(&mut request, &caller, shared).await,
     };
     let (named, mut refused) =
@@ -106,7 +109,7 @@ pub(super) async fn respond(
     if let (Some(peers), Some((uri, authorization)), None) = (peers, credentials, &refused)
         && let target = Target::of(request.uri().path(), shared)
         && target != Target::Main
-        && refusal(&request, target, &caller, false, shared).is_none()
+        && refusal(&request, target, &caller, shared).is_none()
     {
         let finds_owner = request.headers().contains_key(wire::FIND_OWNER);
         let misdirected = || {
@@ -126,28 +129,32 @@ pub(super) async fn respond(
             // its owner late.
             Ok(Some(_)) | Err(_) if finds_owner => refused = misdirected(),
             Ok(Some(peer)) => {
+                let opening = Opening {
+                    from: peers.own(),
+                    is_local: owner::is_trusted(&request, link, shared),
+                    front: shared.main().node.policy,
+                };
                 *request.uri_mut() = uri;
                 request
                     .headers_mut()
                     .extend(authorization.map(|value| (header::AUTHORIZATION, value)));
-                return Ok(Box::pin(relay::respond(request, (peers, peer), shared, link)).await);
+                let relayed = relay::respond(request, (peers, peer), opening, shared, link);
+                return Ok(Box::pin(relayed).await);
             }
             Ok(None) => {}
             Err(error) => refused = Some(error.into()),
         }
     }
 
-    let (client, is_own_page) = (caller.client, caller.is_quiet);
-    let origin = request.headers().get(header::ORIGIN).cloned();
-    let preflight = *request.method() == Method::OPTIONS;
+    let is_preflight = *request.method() == Method::OPTIONS && reader.is_some();
     let wanted = request
         .headers()
         .get(header::ACCESS_CONTROL_REQUEST_HEADERS)
         .cloned();
     let is_backup = *request.method() == Method::GET
-        && is_path_of_backup(request.uri().path(), client, shared)
+        && is_path_of_backup(request.uri().path(), caller.client, shared)
         && !websocket::is_upgrade(&request)
-        && host_is_allowed(&request, &shared.hosts);
+        && shared.hosts.accept(client::host(request.headers()));
     let mut response = if let Some(response) = refused {
         response.map(Either::Left)
     } else if is_backup {
@@ -160,8 +167,9 @@ pub(super) async fn respond(
         response.map(Either::Left)
     };
     let headers = response.headers_mut();
-    if cors::allow_origin(headers, origin, &shared.origins, is_own_page) && preflight {
-        cors::allow_preflight(headers, wanted);
+    shared.origins.allow_reading(headers, reader);
+    if is_preflight {
+        origins::allow_preflight(headers, wanted);
     }
     Ok(response)
 }
@@ -234,7 +242,7 @@ async fn route(
         Target::Command(..) | Target::Lease(_) | Target::Unknown => false,
     };
     let page = page::find(&request, is_chain, shared);
-    if let Some(response) = refusal(&request, target, &caller, page.is_some(), shared) {
+    if let Some(response) = refusal(&request, target, &caller, shared) {
         return response;
     }
     if *request.method() == Method::OPTIONS && target != Target::Unknown {
@@ -246,7 +254,11 @@ async fn route(
     let is_get = matches!(*request.method(), Method::GET | Method::HEAD);
     let is_health = path == HEALTH || (shared.numbered_branches && path == pool::HEALTH);
     if is_get && is_health && !websocket::is_upgrade(&request) {
-        return text(StatusCode::OK, "ok\n");
+        let may_be_owner = link.is_local && caller.client != Client::Page && !caller.is_forwarded;
+        let hint = may_be_owner.then(|| owner::hint(&request, shared));
+        return hint
+            .flatten()
+            .unwrap_or_else(|| text(StatusCode::OK, "ok\n"));
     }
     if is_get && path == READY && !websocket::is_upgrade(&request) {
         return ready(shared, request.uri().query());

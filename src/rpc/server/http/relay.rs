@@ -78,18 +78,15 @@ pub(super) async fn member_for(
 pub(super) async fn respond(
     mut request: Request<Incoming>,
     (peers, peer): (&Peers, Peer),
+    opening: Opening,
     shared: &Shared,
     link: &Arc<Link>,
 ) -> Response<ResponseBody> {
     if !link.slot.activate() {
         return crowded().map(Either::Left);
     }
-    let (node, upgraded) = (&shared.main().node, hyper::upgrade::on(&mut request));
-    let opening = Opening {
-        from: peers.own(),
-        is_local: link.is_local,
-        front: node.policy,
-    };
+    let node = &shared.main().node;
+    let upgraded = hyper::upgrade::on(&mut request);
     let exchange = async {
         let id = u128::from_be_bytes(random(&*node.host).ok()?);
         let stream = shared.streams.connect(peers, peer.id, id, Some(opening));

@@ -3,7 +3,11 @@
 //! *Invariant.* The token is removed from the request before anything else reads the path, so no error or log can leak
 //! it.
 
-use crate::context::{Context, caller::Grant};
+use crate::context::{
+    Context,
+    access::GET_A_TOKEN,
+    caller::{Doubt, Grant},
+};
 use hyper::{Request, StatusCode, Uri, header};
 use praline_chain::tokens::PREFIX;
 use std::{future::poll_fn, sync::Arc, task::Poll, time::Duration};
@@ -11,8 +15,7 @@ use tokio::time::{MissedTickBehavior, interval, timeout};
 
 /// The beginning of a path with a token.
 pub(super) const PATH: &str = "/t/";
-/// How long to wait for a quorum to confirm that this node's tokens are up to date. Admins must still be able to use
-/// the node without a quorum.
+/// How long a request for the status or the metrics waits for a majority to confirm its token.
 pub(super) const CONFIRMATION_TIME: Duration = Duration::from_secs(1);
 /// The interval at which the token of an idle connection is rechecked.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
@@ -21,14 +24,28 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Denied {
     #[error(
-        "this node needs a token: send `Authorization: Bearer TOKEN`, or use the path /t/TOKEN"
+        "this node needs a token: send `Authorization: Bearer TOKEN`, or use the path /t/TOKEN; \
+         {GET_A_TOKEN}"
     )]
     Missing,
-    #[error("the token is unknown, or was revoked")]
+    #[error("the token is unknown, or was revoked; {GET_A_TOKEN}")]
     Unknown,
     #[error(
-        "this node does not know the token, and cannot ask a majority of the cluster; try again"
+        "the token comes from a backup, and is suspended; the user who runs the node resumes it \
+         with `praline token resume {0}`"
     )]
+    Suspended(String),
+    #[error(
+        "this chain has tokens, so this node needs one until it is restarted with `--anonymous \
+         ROLE`; {GET_A_TOKEN}"
+    )]
+    TokensWithoutRole,
+    #[error(
+        "this node signs with its user's own keys, so it serves other machines only after a \
+         restart with `--anonymous ROLE`"
+    )]
+    OwnKeysWithoutRole,
+    #[error("{}", Doubt::NoMajority)]
     Unconfirmed,
     #[error(
         "clients without a token hold their whole share of the connections (`server.connections_max`); try again, or use a token"
@@ -39,8 +56,8 @@ pub(crate) enum Denied {
 impl Denied {
     pub(super) fn status(&self) -> StatusCode {
         match self {
-            Self::Missing | Self::Unknown => StatusCode::UNAUTHORIZED,
             Self::Unconfirmed | Self::TooManyGuests => StatusCode::SERVICE_UNAVAILABLE,
+            _ => StatusCode::UNAUTHORIZED,
         }
     }
 }
@@ -84,11 +101,26 @@ pub(crate) async fn grant(secret: &str, context: &Context) -> Result<Option<Gran
         return Ok(None);
     }
     let read = timeout(CONFIRMATION_TIME, backend.read()).await;
-    match (Grant::find(secret.as_bytes(), backend), read) {
-        (Some(grant), _) => Ok(Some(grant)),
-        (None, Ok(Ok(_))) => Err(Denied::Unknown),
-        (None, _) => Err(Denied::Unconfirmed),
+    // With `--reads local`, the read succeeds without a majority.
+    let is_confirmed = matches!(read, Ok(Ok(_))) && context.node.isolation().is_none();
+    let grant = Grant::find(secret.as_bytes(), backend, is_confirmed);
+    match grant {
+        Some(grant) if !backend.local().is_suspended(grant.name()) => Ok(Some(grant)),
+        _ if !is_confirmed => Err(Denied::Unconfirmed),
+        Some(grant) => Err(Denied::Suspended(grant.name().to_owned())),
+        None => Err(Denied::Unknown),
     }
+}
+
+/// Denies a token unless a majority confirms that it is still valid.
+pub(super) async fn confirm(grant: &Grant, context: &Context) -> Result<(), Denied> {
+    grant
+        .confirm(&context.node)
+        .await
+        .map_err(|doubt| match doubt {
+            Doubt::NoMajority => Denied::Unconfirmed,
+            Doubt::Revoked => Denied::Unknown,
+        })
 }
 
 /// Waits until the token is revoked. Every poll checks it, so a connection starts no call after the revocation.

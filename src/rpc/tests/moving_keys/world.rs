@@ -163,10 +163,6 @@ impl Upstream for Network {
             .boxed()
     }
 
-    fn access_list(&self, _: ForkPoint, _: String) -> BoxFuture<'_, Vec<FactKey>> {
-        ready(Vec::new()).boxed()
-    }
-
     fn call(
         &self,
         _: ForkPoint,

@@ -6,7 +6,7 @@ use praline_chain::{
     Chain,
     archive::Archive,
     command::{Extension, Outcome, Write},
-    facts::FactKey,
+    facts::{Certainty, FactKey},
 };
 use praline_replica::{
     Replica,
@@ -108,9 +108,9 @@ impl Backend for GatedBackend {
     fn fetch_facts(
         &self,
         keys: Vec<FactKey>,
-        call: Option<String>,
+        certainty: Certainty,
     ) -> BoxFuture<'_, Result<(), WriteError>> {
-        self.between_gates(self.replica.fetch_facts(keys, call))
+        self.between_gates(self.replica.fetch_facts(keys, certainty))
     }
 
     fn fork(&self, target: ForkTarget) -> BoxFuture<'_, Result<(), WriteError>> {

@@ -24,6 +24,7 @@ const OF_THE_CLUSTER: &[&str] = &[
     "cluster_forgetContracts",
     "cluster_promoteMember",
     "cluster_removeMember",
+    "cluster_resumeToken",
     "cluster_revokeToken",
     "cluster_transferLeader",
     "raft_addLearner",

@@ -39,6 +39,7 @@ const NEVER_TWICE: &[&str] = &[
     "cluster_importBlocks",
     "cluster_promoteMember",
     "cluster_removeMember",
+    "cluster_resumeToken",
     "cluster_revokeToken",
     "cluster_transferLeader",
     "raft_addLearner",

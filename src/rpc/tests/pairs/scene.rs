@@ -268,6 +268,7 @@ fn serve(like: Option<Like>, server: &Server, backend: Arc<dyn Backend>) -> Arc<
     let node = Node::new(server.limits.clone(), Arc::new(RepeatableHost));
     let mut node = node.imitating(like, server.errors, backend.local().habits());
     node.failures = server.failures;
+    node.has_anonymous_flag = true;
     let events = broadcast::channel(1).0;
     Urls::new(node, |node| {
         Context::new(node, backend, events.into(), ExecutionPrinter::default())

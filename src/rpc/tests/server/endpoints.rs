@@ -1,9 +1,7 @@
 //! Tests host names, paths, IPC sockets and printed requests.
 
 use super::limits::{endless, endless_gas};
-use crate::{
-    Allowed, Limits, Print, RpcConfig, Traces, Trees, testing::Servers, tests::EMPTY_ACCOUNT,
-};
+use crate::{Limits, Print, RpcConfig, Traces, Trees, testing::Servers, tests::EMPTY_ACCOUNT};
 use futures::SinkExt as _;
 use praline_chain::evm::trace::tree::TreeStyle;
 use serde_json::{Value, json};
@@ -32,7 +30,10 @@ fn post(host: &str, path: &str) -> String {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_rebound_name_is_refused() {
     let servers = Servers::configured(|config, _| {
-        config.hosts = Allowed::Only(vec!["localhost".to_owned(), "dev.example".to_owned()]);
+        config.hosts = crate::Hosts {
+            own: vec!["localhost".to_owned(), "dev.example".to_owned()],
+            accepts_others: false,
+        };
     })
     .await;
     for (host, status) in [

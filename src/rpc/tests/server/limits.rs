@@ -1,6 +1,6 @@
 //! Tests limits: no client can block others, and abandoned work ends.
 
-use crate::{Allowed, CallGas, Limits, testing::Servers};
+use crate::{CallGas, Limits, testing::Servers};
 use futures::{
     SinkExt as _, StreamExt,
     stream::{FuturesUnordered, select_all},
@@ -77,7 +77,7 @@ async fn served(servers: &Servers) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn calls_whose_clients_have_left_end() {
-    let servers = Servers::with(endless_gas(), Allowed::Any).await;
+    let servers = Servers::with(endless_gas()).await;
     let many = json!([[{"transactions": [{"to": CONTRACT}]}], {}, {CONTRACT: {"code": ENDLESS}}]);
     let simulated = json!([{"blockStateCalls": [
         {"stateOverrides": {CONTRACT: {"code": ENDLESS}}, "calls": [{"to": CONTRACT}]}
@@ -103,7 +103,7 @@ async fn calls_whose_clients_have_left_end() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_batch_of_heavy_calls_does_not_delay_others() {
-    let servers = Servers::with(endless_gas(), Allowed::Any).await;
+    let servers = Servers::with(endless_gas()).await;
     let batch = vec![request("eth_call", &call(ENDLESS)); 250].join(",");
     let mut greedy = servers.connect(1).await;
     let sent = post(&format!("[{batch}]"));
@@ -131,7 +131,7 @@ async fn call_from_pages(servers: &Servers, count: usize, body: &str) -> Vec<Tcp
 /// A page can open many connections, and under many names.
 #[tokio::test(flavor = "multi_thread")]
 async fn pages_of_other_sites_leave_half_of_the_threads_to_others() {
-    let servers = Servers::with(endless_gas(), Allowed::Any).await;
+    let servers = Servers::with(endless_gas()).await;
     let pages = call_from_pages(&servers, 4, &endless()).await;
     for _ in 0..5 {
         // Unlike a short call, an estimate always runs on a blocking thread.
@@ -147,7 +147,7 @@ async fn four_filters_and_a_batch_of_ten() -> (Servers, String) {
         filters: 4,
         ..Limits::default()
     };
-    let servers = Servers::with(limits, Allowed::Any).await;
+    let servers = Servers::with(limits).await;
     let create = request("eth_newBlockFilter", &json!([]));
     (servers, format!("[{}]", vec![create; 10].join(",")))
 }
@@ -194,7 +194,7 @@ async fn without_a_permit_messages_of_a_websocket_run_one_after_another() {
         run: Duration::from_secs(1),
         ..endless_gas()
     };
-    let servers = Servers::with(limits, Allowed::Any).await;
+    let servers = Servers::with(limits).await;
     let mut socket = servers.websocket(1).await;
     for message in [endless().as_str(), CALL, CALL] {
         socket.send(Message::text(message)).await.unwrap();
@@ -212,7 +212,7 @@ async fn idle_websockets_are_evicted_and_those_with_a_subscription_stay() {
         connections: 4,
         ..Limits::default()
     };
-    let servers = Servers::with(limits, Allowed::Any).await;
+    let servers = Servers::with(limits).await;
     let mut subscribed = servers.websocket(1).await;
     let subscribe = request("eth_subscribe", &json!(["newHeads"]));
     subscribed.send(Message::text(subscribe)).await.unwrap();
@@ -241,7 +241,7 @@ async fn subscribers_are_evicted_if_no_other_connection_is_idle() {
         connections: 4,
         ..Limits::default()
     };
-    let servers = Servers::with(limits, Allowed::Any).await;
+    let servers = Servers::with(limits).await;
     let subscribe = request("eth_subscribe", &json!(["newHeads"]));
     let mut subscribed = Vec::new();
     for _ in 0..4 {
@@ -266,7 +266,7 @@ async fn a_connection_is_idle_after_a_failed_upgrade() {
         connections: 1,
         ..Limits::default()
     };
-    let servers = Servers::with(limits, Allowed::Any).await;
+    let servers = Servers::with(limits).await;
     let mut client = servers.connect(1).await;
     let upgrade = "GET / HTTP/1.1\r\nhost: x\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n";
     client.write_all(upgrade.as_bytes()).await.unwrap();
@@ -302,7 +302,7 @@ async fn a_filter_is_removed_when_its_changes_are_refused() {
         response_bytes: 1_000,
         ..Limits::default()
     };
-    let servers = Servers::with(limits, Allowed::Any).await;
+    let servers = Servers::with(limits).await;
     let create = async || json!([servers.call(1, "eth_newBlockFilter", json!([])).await]);
     let filters = [create().await, create().await];
     servers.call(1, "anvil_mine", json!([10])).await;
@@ -341,7 +341,7 @@ async fn unread_responses_are_bounded_and_dropped() {
         send: Duration::from_secs(1),
         ..Limits::default()
     };
-    let servers = Servers::with(limits, Allowed::Any).await;
+    let servers = Servers::with(limits).await;
     let long = request("eth_call", &call(LONG_RESPONSE));
     let batch = format!("[{}]", vec![long.clone(); 4].join(","));
     let mut unread = servers.connect(1).await;
@@ -379,7 +379,7 @@ fn for_one_large_body() -> Limits {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn bodies_that_never_end_are_dropped_for_a_new_one() {
-    let servers = Servers::with(for_one_large_body(), Allowed::Any).await;
+    let servers = Servers::with(for_one_large_body()).await;
     let stuck = unfinished(&servers, 3).await;
     // Small requests do not wait; a large one waits for memory.
     assert!(servers.post(1, CALL).await.contains("0x7a69"));
@@ -395,7 +395,7 @@ async fn pages_of_other_sites_leave_memory_for_large_requests_to_others() {
         incoming_bytes: 1_000_000,
         ..endless_gas()
     };
-    let servers = Servers::with(limits, Allowed::Any).await;
+    let servers = Servers::with(limits).await;
     let body = padded(&endless(), 900_000);
     // One body fills the budget, and the other takes the exempt permit.
     let pages = call_from_pages(&servers, 2, &body).await;
@@ -406,7 +406,7 @@ async fn pages_of_other_sites_leave_memory_for_large_requests_to_others() {
 /// If declared lengths were charged, ten slow clients could block all requests above 16 KB.
 #[tokio::test(flavor = "multi_thread")]
 async fn announced_bodies_delay_no_other_request_and_can_still_come() {
-    let servers = Servers::with(for_one_large_body(), Allowed::Any).await;
+    let servers = Servers::with(for_one_large_body()).await;
     let large = post(&padded(CALL, 900_000));
     let (begin, rest) = large.split_at(100);
     let mut slow = Vec::new();
@@ -467,7 +467,7 @@ async fn the_transactions_of_a_given_block_are_counted_before_they_are_decoded()
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_local_calls_get_all_gas_of_a_very_large_block() {
-    let servers = Servers::with(Limits::default(), Allowed::Any).await;
+    let servers = Servers::with(Limits::default()).await;
     servers
         .call(1, "evm_setBlockGasLimit", json!([4_000_000_000_u64]))
         .await;

@@ -1,6 +1,6 @@
 //! Tests the bytes and headers of the page. `tests/clients/page` tests it in a browser.
 
-use crate::{Allowed, testing::Servers};
+use crate::{Origins, testing::Servers};
 use serde_json::json;
 use std::{fs, path::Path};
 
@@ -115,8 +115,11 @@ async fn each_file_comes_as_it_is_written_and_all_are_small() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_page_is_guarded_as_the_rpc_is_and_can_be_taken_away() {
     let servers = Servers::configured(|config, node| {
-        config.hosts = Allowed::Only(vec!["localhost".to_owned()]);
-        config.origins = Allowed::Only(Vec::new());
+        config.hosts = crate::Hosts {
+            own: vec!["localhost".to_owned()],
+            accepts_others: false,
+        };
+        config.origins = Origins::None;
         config.page = node != 2;
         config.endpoint = (node == 3).then(|| "/rpc".to_owned());
     })

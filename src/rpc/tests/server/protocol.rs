@@ -1,6 +1,6 @@
 //! Tests HTTP and JSON-RPC without the methods.
 
-use crate::{Allowed, Limits, testing::Servers};
+use crate::{Limits, Origins, testing::Servers};
 use serde_json::{Value, json};
 
 const CALL: &str = r#"{"jsonrpc":"2.0","id":1,"method":"eth_chainId"}"#;
@@ -51,8 +51,12 @@ async fn pages_and_sizes_have_the_limits_of_the_config() {
         request_bytes: 100,
         ..Limits::default()
     };
-    let origins = Allowed::Only(vec!["http://good".to_owned()]);
-    let servers = Servers::with(limits, origins).await;
+    let origins = Origins::Only(vec!["http://good".to_owned()]);
+    let servers = Servers::configured(|config, _| {
+        config.limits = limits.clone();
+        config.origins = origins.clone();
+    })
+    .await;
     for (headers, status, allowed) in [
         ("origin: http://good\r\n", 200, true),
         ("origin: http://bad\r\n", 403, false),
@@ -145,7 +149,7 @@ async fn oversized_responses_are_refused_one_by_one() {
         response_bytes: 2000,
         ..Limits::default()
     };
-    let servers = Servers::with(limits, Allowed::Any).await;
+    let servers = Servers::with(limits).await;
     let call = r#"{"id":1,"method":"eth_getBlockByNumber","params":["0x0",false]}"#;
     let response = servers.post(1, &format!("[{call},{call},{call}]")).await;
     let mut responses: Vec<Value> = serde_json::from_str(&response).unwrap();

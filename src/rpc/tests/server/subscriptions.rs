@@ -1,6 +1,6 @@
 //! Filters, and subscriptions over WebSocket.
 
-use crate::{Allowed, Limits, testing::Servers};
+use crate::{Limits, testing::Servers};
 use futures::{SinkExt as _, StreamExt as _};
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -291,7 +291,7 @@ async fn a_message_that_is_too_large_ends_the_connection() {
         request_bytes: 1000,
         ..Limits::default()
     };
-    let servers = Servers::with(limits, Allowed::Any).await;
+    let servers = Servers::with(limits).await;
     let mut socket = Socket::open(&servers, 1).await;
     assert_eq!(socket.call("eth_chainId", json!([])).await, "0x7a69");
     socket

@@ -3,7 +3,7 @@
 
 use super::tokens;
 use crate::{
-    Allowed, Anonymous, Limits, UNAUTHORIZED, context::access::Access, endpoint::registry,
+    Anonymous, Origins, UNAUTHORIZED, context::access::Access, endpoint::registry,
     methods::table::Method, testing::Servers, tests::EMPTY_ACCOUNT,
 };
 use futures::{SinkExt as _, StreamExt as _};
@@ -13,8 +13,9 @@ use tokio_tungstenite::tungstenite::{Message, client::IntoClientRequest as _, ht
 
 const BEGIN: &str = "<!-- access table: begin -->";
 const END: &str = "<!-- access table: end -->";
-/// A dapp in development. Other pages are treated the same.
+/// A dapp in development.
 const PAGE: &str = "origin: http://localhost:3000\r\n";
+const FOREIGN_PAGE: &str = "origin: https://evil.example\r\n";
 
 /// A client, and how the node was started.
 #[derive(Clone, Copy, Debug)]
@@ -23,7 +24,6 @@ struct Column {
     is_local: bool,
     headers: &'static str,
     remote_admin: bool,
-    pages: bool,
     anonymous: Anonymous,
     /// The role of the client's token.
     role: Option<&'static str>,
@@ -34,12 +34,11 @@ const REMOTE: Column = Column {
     is_local: false,
     headers: "",
     remote_admin: false,
-    pages: true,
     anonymous: Anonymous::Cheat,
     role: None,
 };
 const WEB_PAGE: Column = Column {
-    title: "a web page",
+    title: "an allowed web page",
     is_local: true,
     headers: PAGE,
     remote_admin: true,
@@ -48,23 +47,29 @@ const WEB_PAGE: Column = Column {
 
 #[rustfmt::skip]
 const COLUMNS: [Column; 5] = [
-    Column { title: "a program on the node's machine", is_local: true, anonymous: Anonymous::None, ..REMOTE },
+    Column { title: "a program on the node's machine", is_local: true, ..REMOTE },
     REMOTE,
     Column { title: "another machine, `--allow-remote-admin`", remote_admin: true, ..REMOTE },
     WEB_PAGE,
-    Column { title: "a web page, `--no-cors`", pages: false, ..WEB_PAGE },
+    Column { title: "any other web page", headers: FOREIGN_PAGE, ..WEB_PAGE },
 ];
 
 #[rustfmt::skip]
-const ROLES: [Column; 7] = [
-    Column { title: "`--anonymous none`", anonymous: Anonymous::None, ..PROXIED },
-    Column { title: "`--anonymous read`", anonymous: Anonymous::Read, ..PROXIED },
-    Column { title: "`--anonymous send`", anonymous: Anonymous::Send, ..PROXIED },
+const ROLES: [Column; 8] = [
+    Column { title: "`--anonymous none`", anonymous: Anonymous::None, ..TUNNELLED },
+    Column { title: "`--anonymous read`", anonymous: Anonymous::Read, ..TUNNELLED },
+    Column { title: "`--anonymous send`", anonymous: Anonymous::Send, ..TUNNELLED },
     Column { title: "token `read`", role: Some("read"), ..PROXIED },
     Column { title: "token `send`", role: Some("send"), ..PROXIED },
     Column { title: "token `cheat`", role: Some("cheat"), anonymous: Anonymous::None, ..PROXIED },
     Column { title: "token `admin`", role: Some("admin"), anonymous: Anonymous::None, ..PROXIED },
+    Column { title: "the owner", headers: "sec-praline-owner: owner\r\n", anonymous: Anonymous::None, ..PROXIED },
 ];
+/// A tunnel connects from loopback, and adds no header.
+const TUNNELLED: Column = Column {
+    headers: "",
+    ..PROXIED
+};
 const PROXIED: Column = Column {
     is_local: true,
     headers: tokens::PROXY,
@@ -86,10 +91,7 @@ async fn start(column: Column, cheats: bool) -> (Servers, String) {
     let servers = Servers::for_clients(is_local, |config, _| {
         config.cheats = cheats;
         config.remote_admin = column.remote_admin;
-        config.anonymous = column.anonymous;
-        if !column.pages {
-            config.origins = Allowed::Only(Vec::new());
-        }
+        config.anonymous = Some(column.anonymous);
     })
     .await;
     let mut headers = column.headers.to_owned();
@@ -232,7 +234,7 @@ async fn readme_lists_the_rights_of_each_client() {
     let end = readme.find(END).unwrap() + END.len();
     let (origins, roles) = (table(&COLUMNS).await, table(&ROLES).await);
     let table = format!(
-        "{BEGIN}\nBy default:\n\n{origins}\nOther machines and web pages, by role:\n\n{roles}{END}"
+        "{BEGIN}\nBy default:\n\n{origins}\nWith tokens, or with an `--anonymous` role below `cheat`:\n\n{roles}{END}"
     );
     if std::env::var_os("PRALINE_REWRITE").is_some() {
         let written = format!("{}{table}{}", &readme[..start], &readme[end..]);
@@ -245,7 +247,7 @@ async fn readme_lists_the_rights_of_each_client() {
 /// A request that browsers send without a preflight: plain text, to this machine.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_foreign_page_cannot_change_members() {
-    let servers = Servers::start().await;
+    let servers = Servers::configured(|config, _| config.origins = Origins::Any).await;
     let members = servers.call(1, "cluster_members", json!([])).await;
     let key = "d6c922bc69a0cc059565a80996188d11d29e78ded4115b1d24039ba25e655afb";
     let member =
@@ -275,7 +277,7 @@ async fn a_foreign_page_cannot_change_members() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_page_that_is_not_allowed_changes_nothing() {
     let servers = Servers::configured(|config, _| {
-        config.origins = Allowed::Only(vec!["http://localhost:3000".to_owned()]);
+        config.origins = Origins::Only(vec!["http://localhost:3000".to_owned()]);
     })
     .await;
     let call = json!({"jsonrpc": "2.0", "id": 1, "method": "anvil_setBalance", "params": [EMPTY_ACCOUNT, "0x7"]});
@@ -314,7 +316,8 @@ async fn a_socket_has_the_authority_of_its_page() {
         tokio_tungstenite::client_async(request, servers.connect(1).await).await
     };
     let servers = Servers::start().await;
-    let (mut socket, _) = open(&servers, "https://evil.example").await.unwrap();
+    assert!(open(&servers, "https://evil.example").await.is_err());
+    let (mut socket, _) = open(&servers, "http://localhost:3000").await.unwrap();
     let remove = json!({"id": 1, "method": "cluster_removeMember", "params": ["node2"]});
     socket
         .send(Message::text(remove.to_string()))
@@ -324,8 +327,8 @@ async fn a_socket_has_the_authority_of_its_page() {
     let response: Value = serde_json::from_str(response.to_text().unwrap()).unwrap();
     assert_eq!(response["error"]["code"], UNAUTHORIZED, "{response}");
 
-    let closed = Servers::with(Limits::default(), Allowed::Only(Vec::new())).await;
-    assert!(open(&closed, "https://evil.example").await.is_err());
+    let closed = Servers::configured(|config, _| config.origins = Origins::None).await;
+    assert!(open(&closed, "http://localhost:3000").await.is_err());
     assert!(
         open(&closed, "http://localhost").await.is_ok(),
         "the node's own page"
@@ -400,7 +403,7 @@ async fn a_transaction_that_needs_permission_is_one_write_and_opens_no_account()
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_page_gets_neither_a_backup_nor_blobs_with_a_plain_get() {
-    let servers = Servers::configured(|config, _| config.origins = Allowed::Only(Vec::new())).await;
+    let servers = Servers::configured(|config, _| config.origins = Origins::None).await;
     for (path, line, expected) in [
         ("/backup", "user-agent: Mozilla/5.0", 403),
         (
@@ -435,11 +438,16 @@ async fn a_page_that_sets_its_agent_gets_no_backup() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_page_with_a_rebound_name_reads_neither_metrics_nor_blobs() {
     let servers = Servers::configured(|config, node| {
-        if node != 2 {
-            config.origins = Allowed::Only(Vec::new());
-        }
+        config.origins = if node == 2 {
+            Origins::Any
+        } else {
+            Origins::None
+        };
         if node == 3 {
-            config.hosts = Allowed::Only(vec!["node3.lab".to_owned()]);
+            config.hosts = crate::Hosts {
+                own: vec!["node3.lab".to_owned()],
+                accepts_others: false,
+            };
         }
     })
     .await;
@@ -458,5 +466,51 @@ async fn a_page_with_a_rebound_name_reads_neither_metrics_nor_blobs() {
             );
             assert_eq!(servers.http(node, &request).await.0, expected, "{request}");
         }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn by_default_links_probes_and_metrics_work_at_any_name_while_pages_there_are_foreign() {
+    let servers = Servers::configured(|config, _| config.hosts.own.push("box".to_owned())).await;
+    let browser = "user-agent: Mozilla/5.0\r\naccept: text/html\r\n";
+    for (route, host, lines, expected) in [
+        ("GET /", "chain.lan", "sec-fetch-site: cross-site\r\n", 200),
+        ("GET /readyz", "chain.lan", "", 200),
+        ("GET /metrics", "chain.lan", "", 200),
+        ("GET /eth/v1/beacon/genesis", "chain.lan", "", 403),
+        (
+            "POST /",
+            "chain.lan",
+            "origin: http://chain.lan:8545\r\n",
+            403,
+        ),
+        ("POST /", "box", "origin: http://box:8545\r\n", 200),
+    ] {
+        let request = format!(
+            "{route} HTTP/1.1\r\nhost: {host}:8545\r\nconnection: close\r\n{browser}{lines}\r\n"
+        );
+        assert_eq!(servers.http(1, &request).await.0, expected, "{request}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_foreign_page_with_a_token_passes_its_preflight_and_reads_the_response() {
+    let servers = Servers::start().await;
+    let token = tokens::create(&servers, "read").await;
+    let call = r#"{"id":1,"method":"eth_chainId"}"#;
+    let wanted = "access-control-request-headers: content-type";
+    for (verb, path, line, expected) in [
+        ("OPTIONS", "/", wanted, 403),
+        ("OPTIONS", "/", &format!("{wanted}, Authorization"), 200),
+        ("OPTIONS", &format!("/t/{token}"), wanted, 200),
+        ("POST", &format!("/t/{token}"), "accept: */*", 200),
+        ("POST", "/", &format!("authorization: Bearer {token}"), 200),
+        ("POST", "/t/praline_00", "accept: */*", 401),
+    ] {
+        let request = request(verb, path, &format!("{FOREIGN_PAGE}{line}\r\n"), call);
+        let (status, head, _) = servers.http(1, &request).await;
+        assert_eq!(status, expected, "{request}");
+        let is_readable = head.contains("access-control-allow-origin: https://evil.example");
+        assert_eq!(is_readable, status == 200, "{request}");
     }
 }

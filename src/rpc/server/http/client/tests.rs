@@ -30,11 +30,15 @@ fn headers(lines: &str) -> HeaderMap {
 #[test]
 #[allow(clippy::too_many_lines)] // a table
 fn pages_and_proxies_are_distinguished_from_programs() {
-    let named = Allowed::Only(vec!["dev.example".to_owned()]);
+    let any = Hosts::default();
+    let named = Hosts {
+        own: vec!["dev.example".to_owned()],
+        accepts_others: false,
+    };
     for (lines, hosts, client) in [
-        ("host: localhost:8545", &Allowed::Any, Client::Local),
-        ("host: x", &Allowed::Any, Client::Local),
-        ("", &Allowed::Any, Client::Local),
+        ("host: localhost:8545", &any, Client::Local),
+        ("host: x", &any, Client::Local),
+        ("", &any, Client::Local),
         // A dapp, and a page without an origin (a local file or a sandboxed frame).
         (
             "host: localhost:8545|origin: http://localhost:3000",
@@ -55,17 +59,17 @@ fn pages_and_proxies_are_distinguished_from_programs() {
         // A page that this server has served.
         (
             "host: localhost:8545|origin: http://localhost:8545",
-            &Allowed::Any,
+            &any,
             Client::Local,
         ),
         (
             "host: 127.0.0.1:8545|origin: http://127.0.0.1:8545",
-            &Allowed::Any,
+            &any,
             Client::Local,
         ),
         (
             "host: [::1]:8545|origin: http://[::1]:8545",
-            &Allowed::Any,
+            &any,
             Client::Local,
         ),
         (
@@ -76,7 +80,7 @@ fn pages_and_proxies_are_distinguished_from_programs() {
         // A rebound name looks the same.
         (
             "host: dev.example|origin: https://dev.example",
-            &Allowed::Any,
+            &any,
             Client::Page,
         ),
         (
@@ -148,61 +152,6 @@ fn this_machine_is_known_by_each_of_its_addresses() {
 }
 
 #[test]
-fn extensions_and_own_pages_are_allowed_where_other_pages_are_not() {
-    let none = Allowed::Only(Vec::new());
-    let one = Allowed::Only(vec!["http://localhost:3000".to_owned()]);
-    for (lines, origins, expected) in [
-        ("host: localhost:8545", &none, true),
-        (
-            "host: localhost:8545|origin: https://evil.example",
-            &none,
-            false,
-        ),
-        (
-            "host: localhost:8545|origin: https://evil.example",
-            &Allowed::Any,
-            true,
-        ),
-        (
-            "host: localhost:8545|origin: http://localhost:3000",
-            &none,
-            false,
-        ),
-        (
-            "host: localhost:8545|origin: http://localhost:3000",
-            &one,
-            true,
-        ),
-        (
-            "host: localhost:8545|origin: http://localhost:3001",
-            &one,
-            false,
-        ),
-        ("host: localhost:8545|origin: null", &one, false),
-        (
-            "host: localhost:8545|origin: http://localhost:8545",
-            &none,
-            true,
-        ),
-        (
-            "host: evil.example|origin: http://evil.example",
-            &none,
-            false,
-        ),
-        (
-            "host: localhost:8545|origin: moz-extension://0af",
-            &one,
-            true,
-        ),
-    ] {
-        let headers = headers(lines);
-        let is_own = is_own_page(&headers, &Allowed::Any, Vec::new);
-        let allowed = page_is_allowed(&headers, origins, is_own);
-        assert_eq!(allowed, expected, "{lines} {origins:?}");
-    }
-}
-
-#[test]
 fn the_page_of_another_member_is_an_own_one() {
     let members = || vec!["127.0.0.1:8546".to_owned(), "node3.lab:8547".to_owned()];
     for (origin, expected) in [
@@ -218,7 +167,7 @@ fn the_page_of_another_member_is_an_own_one() {
         ("null", false),
     ] {
         let headers = headers(&format!("host: 127.0.0.1:8545|origin: {origin}"));
-        let is_own = is_own_page(&headers, &Allowed::Any, members);
+        let is_own = is_own_page(&headers, &Hosts::default(), members);
         assert_eq!(is_own, expected, "{origin}");
     }
     // Members on all interfaces, seen from another machine.
@@ -229,7 +178,7 @@ fn the_page_of_another_member_is_an_own_one() {
         ("evil.example", "evil.example:8546", false),
     ] {
         let headers = headers(&format!("host: {host}:8545|origin: http://{origin}"));
-        let is_own = is_own_page(&headers, &Allowed::Any, members);
+        let is_own = is_own_page(&headers, &Hosts::default(), members);
         assert_eq!(is_own, expected, "{origin}");
     }
 }

@@ -104,7 +104,7 @@ pub(super) async fn describe<T: Send + 'static>(
         });
         read.await
     };
-    let place = with_facts(call, None, read).await?;
+    let place = with_facts(call, read).await?;
     call.run(move || Ok(write(&place))).await
 }
 

@@ -13,7 +13,7 @@ mod sourcify;
 use super::{
     admission::refusal,
     call::{self, read_body},
-    client::{is_browser, is_own_name},
+    client::{host, is_browser},
     parts::Parts,
     response::{JSON, crowded, plain, reserved},
     route::{self, RouteError, Target},
@@ -98,7 +98,7 @@ pub(super) async fn respond(
     let Some((target, asked)) = find(&request, shared) else {
         return RouteError::no_resource().into();
     };
-    if let Some(response) = refusal(&request, target, caller, false, shared) {
+    if let Some(response) = refusal(&request, target, caller, shared) {
         return response;
     }
     if *request.method() == Method::OPTIONS {
@@ -160,10 +160,8 @@ async fn serve(
 }
 
 fn check_access(call: &Call, headers: &HeaderMap, shared: &Shared) -> Result<(), RpcError> {
-    let host = headers.get(header::HOST);
-    let host = host.and_then(|host| host.to_str().ok()).unwrap_or_default();
     // A page with a rebound name sends no `Origin` with a `GET`.
-    if call.caller.grant.is_none() && is_browser(headers) && !is_own_name(host, &shared.hosts) {
+    if call.caller.grant.is_none() && is_browser(headers) && !shared.hosts.is_own(host(headers)) {
         return Err(RpcError::unauthorized(
             "contracts are not given to a name that may be a web page's: use a token or the node's address, or name it \
              with `--allowed-hosts`",
