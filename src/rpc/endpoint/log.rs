@@ -3,6 +3,7 @@
 use crate::{
     context::{
         Context,
+        access::Access,
         report::{explanations::print_when_finished, narration::Narrator, request_log::RequestLog},
     },
     methods::table::Method,
@@ -51,7 +52,10 @@ impl<'a> Completed<'a> {
             name,
             has_secrets: method.has_secrets,
             params,
-            body: wants_bodies.then(|| hide(&payload.json())),
+            body: wants_bodies.then(|| match method.access {
+                Access::Secret => HIDDEN.to_owned(),
+                _ => hide(&payload.json()),
+            }),
             failure,
         })
     }

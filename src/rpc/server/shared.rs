@@ -45,6 +45,7 @@ impl Deref for Shared {
 
 /// The part of that state which is equal for all chains.
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent settings")]
 pub(super) struct Common {
     /// The memory for large requests in progress, indexed by [`Group`].
     incoming: [Incoming; Group::ALL.len()],

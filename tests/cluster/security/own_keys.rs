@@ -31,6 +31,7 @@ async fn output_of(dir: &Path, flags: &[&str], environment: &[(&str, &str)]) -> 
 
 #[tokio::test]
 async fn only_test_keys_are_printed_or_offered_to_other_machines() {
+    type Case<'a> = (&'a [&'a str], &'a [(&'a str, &'a str)], &'a str, bool);
     let dir = tempfile::tempdir().unwrap();
     let dir = dir.path();
     fs::write(
@@ -49,7 +50,6 @@ async fn only_test_keys_are_printed_or_offered_to_other_machines() {
     let funded_known = format!("0x{known},1");
     let of_package = ("PRALINE_OPTION_VARIABLES", "PRALINE_MNEMONIC");
 
-    type Case<'a> = (&'a [&'a str], &'a [(&'a str, &'a str)], &'a str, bool);
     #[rustfmt::skip]
     let cases: [Case<'_>; 11] = [
         (&[], &[("PRALINE_MNEMONIC", PHRASE)], &derived, false),
@@ -190,7 +190,7 @@ fn the_compose_file_gives_fresh_keys_only_to_empty_volumes() {
         let path = format!("{}:{}", programs.display(), std::env::var("PATH").unwrap());
         let mut script = Command::new("sh");
         script.args([docker.join("keys.sh"), docker.join("cluster.toml")]);
-        script.args(volumes.iter().map(|volume| volume.path()));
+        script.args(volumes.iter().map(tempfile::TempDir::path));
         assert!(script.env("PATH", path).status().unwrap().success());
         let read = |volume: &tempfile::TempDir| fs::read(volume.path().join("cluster.toml"));
         let configs = volumes.each_ref().map(|volume| read(volume).unwrap());

@@ -140,7 +140,11 @@ async fn a_restore_suspends_tokens_until_they_are_resumed() {
     );
     node.stop().await;
 
-    let ended = run(dir, ["--restore=b", "--data-dir=chain", "--port=0"]).await;
+    let ended = run(
+        dir,
+        ["--restore=b", "--data-dir=chain", "--nodes=3", "--port=0"],
+    )
+    .await;
     assert!(
         ended.stderr.contains("praline token resume"),
         "{}",

@@ -66,11 +66,13 @@ fn invalid_keys_are_refused() {
             .unwrap_err()
             .to_string()
     }
-    assert!(message("test test", DEFAULT_PATH).starts_with("`test test` is not a usable mnemonic"));
+    assert!(message("test test", DEFAULT_PATH).contains("not 12, 15"));
     assert!(message(DEFAULT_MNEMONIC, "m/x/").contains("`m/x/`"));
     // The last word contains a checksum, and `tset` is not a BIP-39 word.
-    assert!(message(&DEFAULT_MNEMONIC.replace("junk", "test"), DEFAULT_PATH).contains("`test"));
-    assert!(message(&DEFAULT_MNEMONIC.replace("junk", "tset"), DEFAULT_PATH).contains("tset"));
+    assert!(message(&DEFAULT_MNEMONIC.replace("junk", "test"), DEFAULT_PATH).contains("checksum"));
+    assert!(
+        message(&DEFAULT_MNEMONIC.replace("junk", "tset"), DEFAULT_PATH).starts_with("word 12 ")
+    );
     assert!(matches!(
         DevAccount::from_key(B256::ZERO),
         Err(AccountError::Key)

@@ -295,6 +295,7 @@ impl Chain {
     }
 
     /// Applies an envelope, as [`Chain::apply_with`] applies an entry.
+    #[expect(clippy::too_many_lines, reason = "one arm for each extension")]
     pub fn apply_envelope(
         &self,
         envelope: &Envelope,

@@ -1,6 +1,6 @@
 //! Tests limits: no client can block others, and abandoned work ends.
 
-use crate::{CallGas, Limits, testing::Servers};
+use crate::{CallGas, Limits, Origins, testing::Servers};
 use futures::{
     SinkExt as _, StreamExt,
     stream::{FuturesUnordered, select_all},
@@ -114,6 +114,15 @@ async fn a_batch_of_heavy_calls_does_not_delay_others() {
     drop(greedy);
 }
 
+/// Starts servers as `--allow-origin '*'` does.
+async fn open_to_any_page(limits: Limits) -> Servers {
+    Servers::configured(|config, _| {
+        config.limits = limits.clone();
+        config.origins = Origins::Any;
+    })
+    .await
+}
+
 /// Sends calls from pages of other sites, each once the previous one is running or queued. Returns their connections.
 async fn call_from_pages(servers: &Servers, count: usize, body: &str) -> Vec<TcpStream> {
     let mut pages = Vec::new();
@@ -131,7 +140,7 @@ async fn call_from_pages(servers: &Servers, count: usize, body: &str) -> Vec<Tcp
 /// A page can open many connections, and under many names.
 #[tokio::test(flavor = "multi_thread")]
 async fn pages_of_other_sites_leave_half_of_the_threads_to_others() {
-    let servers = Servers::with(endless_gas()).await;
+    let servers = open_to_any_page(endless_gas()).await;
     let pages = call_from_pages(&servers, 4, &endless()).await;
     for _ in 0..5 {
         // Unlike a short call, an estimate always runs on a blocking thread.
@@ -147,7 +156,7 @@ async fn four_filters_and_a_batch_of_ten() -> (Servers, String) {
         filters: 4,
         ..Limits::default()
     };
-    let servers = Servers::with(limits).await;
+    let servers = open_to_any_page(limits).await;
     let create = request("eth_newBlockFilter", &json!([]));
     (servers, format!("[{}]", vec![create; 10].join(",")))
 }
@@ -395,7 +404,7 @@ async fn pages_of_other_sites_leave_memory_for_large_requests_to_others() {
         incoming_bytes: 1_000_000,
         ..endless_gas()
     };
-    let servers = Servers::with(limits).await;
+    let servers = open_to_any_page(limits).await;
     let body = padded(&endless(), 900_000);
     // One body fills the budget, and the other takes the exempt permit.
     let pages = call_from_pages(&servers, 2, &body).await;

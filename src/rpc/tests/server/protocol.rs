@@ -15,7 +15,7 @@ fn request(method: &str, path: &str, headers: &str, body: &str) -> String {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn http_is_lenient_as_that_of_anvil() {
-    let servers = Servers::start().await;
+    let servers = Servers::configured(|config, _| config.origins = Origins::Any).await;
     for (text, status, body) in [
         (request("POST", "/", "", CALL), 200, CHAIN_ID),
         (
