@@ -67,10 +67,10 @@ step upgrade                 second  alone             20 'build old +rust'     
 step all-upgrades            weekly  alone            400 'build all-old +rust'             test_all_upgrades
 step page                    long    alone            290 "$projects browser proxy ~chromium retry" node tests/clients/page/run.mjs
 step tabs                    second  alone            170 "$clients tab browser ~chromium retry" test_tabs
-step gateway                 second  alone            240 "$projects pip proxy ~go"         test_gateway
+step gateway                 second  alone            280 "$projects pip proxy ~go"         test_gateway
 step apps                    long    alone            100 "$projects browser ~chromium retry" test_apps
 step everyday                long    alone            110 "$peers recipes-install pytest browser ~chromium retry" test_everyday_failures
-step gateway-faults          weekly  alone            900 "$projects pip ~go"               test_gateway_for_long
+step gateway-faults          weekly  alone           1400 "$projects pip ~go"               test_gateway_for_long
 step machines                turns   alone             45 "$clients pip proxy"              node tests/clients/machines/run.mjs
 step web3-own                turns   alone             50 "$clients pytest retry"           test_clients three web3_integration
 step arm64                   weekly  alone           2000 "$projects pip +rust"             scripts/test_system.sh arm64
@@ -280,10 +280,10 @@ test_stand_ins() { scripts/npm_install.sh tests/npm/ganache && test_files ../npm
 test_gateway() {
     local -x PRALINE_GO_APP="$target/go-app"
     scripts/npm_install.sh tests/npm/ganache && CGO_ENABLED=0 go build -C tests/go -o "$PRALINE_GO_APP" ./cmd/app &&
-        test_files ../clients/gateway/{apps,cuts,sockets,requests,recipes}.test.mjs
+        test_files ../clients/gateway/{apps,cuts,sockets,requests,recipes,stalls}.test.mjs
 }
 
-test_gateway_for_long() { PRALINE_FAULTS=60 test_gateway; }
+test_gateway_for_long() { PRALINE_FAULTS=60 PRALINE_STALLS=50 test_gateway; }
 
 test_apps() { scripts/npm_install.sh tests/projects/apps && test_files apps/{test,wallets.test}.mjs; }
 

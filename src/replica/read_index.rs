@@ -35,12 +35,19 @@ const RETRY_MS: u64 = 20;
 /// The time limit of a request to the leader.
 const REQUEST_MS: u64 = 1000;
 
-type Waiter = oneshot::Sender<Result<(), ReadError>>;
+/// A waiting read.
+#[derive(Debug)]
+struct Waiter {
+    /// The monotonic time of its arrival.
+    began_ms: u64,
+    result: oneshot::Sender<Result<(), ReadError>>,
+}
 
 /// Lets reads wait for the read index.
 #[derive(Clone, Debug)]
 pub(super) struct ReadIndex {
     log: Arc<dyn ReplicatedLog>,
+    environment: Arc<dyn Environment>,
     shared: Arc<Shared>,
     pending: mpsc::Sender<Waiter>,
 }
@@ -65,6 +72,7 @@ impl ReadIndex {
         environment.spawn(Box::pin(task.run(queue)));
         Self {
             log,
+            environment: environment.clone(),
             shared,
             pending,
         }
@@ -83,9 +91,10 @@ impl ReadIndex {
         if self.is_confirmed_at_once() {
             return Ok(());
         }
-        let (sender, receiver) = oneshot::channel();
+        let (result, receiver) = oneshot::channel();
+        let began_ms = self.environment.monotonic_ms();
         let stopped = ReadError::Unavailable(Unavailable::default());
-        if self.pending.try_send(sender).is_err() {
+        if self.pending.try_send(Waiter { began_ms, result }).is_err() {
             return Err(stopped);
         }
         receiver.await.unwrap_or(Err(stopped))
@@ -126,10 +135,10 @@ impl Task {
             while let Ok(next) = queue.try_recv() {
                 pending.push(next);
             }
-            let result = self.round().await;
-            for sender in pending {
+            let result = self.round(&mut pending).await;
+            for waiter in pending {
                 // The client may have disconnected.
-                let has_left = sender.send(result.clone()).is_err();
+                let has_left = waiter.result.send(result.clone()).is_err();
                 if has_left && failpoint::is_enabled(Failpoint::HangUpEndsReads) {
                     return;
                 }
@@ -137,23 +146,33 @@ impl Task {
         }
     }
 
-    async fn round(&self) -> Result<(), ReadError> {
+    fn failure(&self, unfinished: Option<Unfinished>) -> ReadError {
+        let fault = unavailable(&*self.log, &self.shared, false);
+        let unconfirmed = self
+            .members
+            .unconfirmed(fault.known_leader, self.timeout_ms);
+        ReadError::Unavailable(Unavailable {
+            unfinished: unfinished.or(unconfirmed),
+            ..fault
+        })
+    }
+
+    async fn round(&self, pending: &mut Vec<Waiter>) -> Result<(), ReadError> {
         let deadline = self.environment.monotonic_ms() + self.timeout_ms;
         let mut unfinished = None;
         loop {
-            let left = deadline.saturating_sub(self.environment.monotonic_ms());
-            if left == 0
-                || self.shared.outage().is_some()
-                || self.shared.gives_up(self.timeout_ms - left)
-            {
-                let fault = unavailable(&*self.log, &self.shared, false);
-                let unconfirmed = self
-                    .members
-                    .unconfirmed(fault.known_leader, self.timeout_ms);
-                return Err(ReadError::Unavailable(Unavailable {
-                    unfinished: unfinished.or(unconfirmed),
-                    ..fault
-                }));
+            let now_ms = self.environment.monotonic_ms();
+            // A read may have spent most of its time in waiting for the round before this one.
+            let gives_up = |waiter: &mut Waiter| {
+                let age_ms = now_ms.saturating_sub(waiter.began_ms);
+                self.shared.gives_up(age_ms, self.timeout_ms)
+            };
+            for waiter in pending.extract_if(.., gives_up) {
+                drop(waiter.result.send(Err(self.failure(unfinished.clone()))));
+            }
+            let left = deadline.saturating_sub(now_ms);
+            if left == 0 || pending.is_empty() || self.shared.outage().is_some() {
+                return Err(self.failure(unfinished));
             }
             let changed = self.log.changed();
             let limit = Duration::from_millis(left.min(REQUEST_MS));

@@ -44,7 +44,7 @@ pub type EventHook = Box<dyn Fn() + Send + Sync>;
 /// The number of locally built blocks that may wait for their commit. Beyond it, the oldest is executed again.
 const BUILT_MAX: usize = 1024;
 
-/// The time for which a request waits at a node that is cut off, because the contact may just be coming back.
+/// The time for which a request waits for a deleted chain, whose last entries may still answer it.
 pub(super) const PATIENCE_MS: u64 = 1_000;
 
 /// The leader's own result of an entry.
@@ -209,9 +209,10 @@ impl Shared {
         self.listener.get()?.upgrade()
     }
 
-    /// Returns whether a request of this age fails before its time limit, so that its client can try another node.
-    pub(super) fn gives_up(&self, age_ms: u64) -> bool {
-        age_ms >= PATIENCE_MS && (self.is_deleted() || self.is_cut_off())
+    /// Returns whether a request of this age fails, even if it has been allowed further time. A
+    /// client that has waited longer would repeat the request without knowing its outcome.
+    pub(super) fn gives_up(&self, age_ms: u64, timeout_ms: u64) -> bool {
+        (age_ms >= PATIENCE_MS && self.is_deleted()) || (age_ms >= timeout_ms && self.is_cut_off())
     }
 
     pub(super) fn is_cut_off(&self) -> bool {

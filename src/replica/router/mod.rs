@@ -370,8 +370,8 @@ impl Router {
         }))
     }
 
-    /// Waits until the deadline, or until this node is cut off. If no leader has received the write, the allowance for its
-    /// execution is not waited for.
+    /// Waits until the deadline. If no leader has received the write, or this node is cut off, the
+    /// allowance for its execution is not waited for.
     async fn time_is_over(&self, began_ms: u64, deadline_ms: u64, attempts: &Attempts) {
         let mut step_ms = PATIENCE_MS;
         for end_ms in [began_ms.saturating_add(self.timeout_ms), deadline_ms] {
@@ -381,10 +381,8 @@ impl Router {
                 self.environment
                     .sleep(Duration::from_millis(pause_ms))
                     .await;
-                if self
-                    .shared
-                    .gives_up(self.environment.monotonic_ms().saturating_sub(began_ms))
-                {
+                let age_ms = self.environment.monotonic_ms().saturating_sub(began_ms);
+                if self.shared.gives_up(age_ms, self.timeout_ms) {
                     return;
                 }
                 if pause_ms == left_ms {

@@ -14,7 +14,7 @@ use praline_chain::{
 use praline_types::RequestId;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
 
-/// One HTTP request, or one message of a gateway's socket, that may be repeated.
+/// One HTTP request, one batch, or one message of a gateway's socket, that may be repeated.
 #[derive(Debug, Default)]
 pub(crate) struct Attempt {
     key: Option<Vec<u8>>,
@@ -22,6 +22,7 @@ pub(crate) struct Attempt {
     calls: Mutex<B256Map<u64>>,
     is_turned_away: AtomicBool,
     may_have_effect: AtomicBool,
+    has_met_outage: AtomicBool,
     /// A gateway repeats the request after any outage, and not only in a partition.
     pub(crate) is_of_gateway: bool,
     /// Whether an earlier attempt may have passed a write on to the leader.
@@ -62,6 +63,19 @@ impl Attempt {
 
     pub(crate) fn take_subscriptions(&self) -> Vec<(String, Option<String>)> {
         std::mem::take(&mut self.subscriptions.lock())
+    }
+
+    pub(crate) fn has_key(&self) -> bool {
+        self.key.is_some()
+    }
+
+    /// Records a call that has failed for lack of a majority, so that the others do not wait again.
+    pub(crate) fn note_outage(&self) {
+        self.has_met_outage.store(true, Relaxed);
+    }
+
+    pub(crate) fn has_met_outage(&self) -> bool {
+        self.has_met_outage.load(Relaxed)
     }
 
     pub(crate) fn may_have_effect(&self) -> bool {

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::protocol::{error::RpcError, format::Json, limits::Group, params::Budget};
 use alloy::eips::{BlockId, BlockNumberOrTag};
-use futures::{FutureExt as _, future::select};
+use futures::FutureExt as _;
 use praline_chain::{
     Chain, RetryInput,
     archive::{Archive, StoreError},
@@ -39,9 +39,6 @@ pub(crate) const CHAIN_PREFIX: &str = "/chain/";
 
 /// The number of attempts to pin an archive while the chain is replaced.
 const PIN_ATTEMPTS_MAX: u32 = 100;
-
-/// The period at which a proxy's waiting read looks for a partition.
-const PARTITION_CHECK: Duration = Duration::from_millis(50);
 
 /// A chain and the archive of its history.
 type Source = (Arc<Chain>, Arc<Archive>);
@@ -343,24 +340,27 @@ impl Call {
     /// Reads the main chain or the branch, unless this call [is turned away](Self::is_turned_away) meanwhile.
     async fn agreed_chain(&self) -> Result<Arc<Chain>, RpcError> {
         let read = self.context.chain();
-        if self.caller.attempt.is_none() {
+        let chain = if self.is_turned_away() {
+            // A local read needs no majority.
+            read.now_or_never()
+        } else if self.needs_majority() && self.caller.can_move() {
+            Box::pin(self.node.unless_partitioned(read)).await
+        } else {
             return read.await;
-        }
-        let turned_away = async {
-            while !self.is_turned_away() {
-                self.node.host.sleep(PARTITION_CHECK).await;
-            }
-            Err(self.refusal())
         };
-        let first = select(read.boxed(), turned_away.boxed());
-        first.await.factor_first().0
+        chain.unwrap_or_else(|| Err(self.refusal()))
     }
 
-    /// Returns whether this call waits for no majority, because its proxy can repeat it at a member that has one.
+    pub(super) fn needs_majority(&self) -> bool {
+        self.context.branch.is_none() && self.node.peers().is_some()
+    }
+
+    /// Returns whether this call waits for no majority. Either its proxy can repeat it at a member
+    /// that has one, or an earlier call of its batch has already waited in vain.
     pub(super) fn is_turned_away(&self) -> bool {
-        self.caller.attempt.is_some()
-            && self.context.branch.is_none()
-            && (self.node.isolation()).is_some_and(|isolation| isolation.is_partition)
+        self.needs_majority()
+            && (self.caller.has_waited_in_vain(&self.node)
+                || (self.caller.can_move() && self.node.is_partitioned()))
     }
 
     /// Returns the error of a call that is turned away. The endpoint adds the reason.

@@ -46,7 +46,7 @@ pub(crate) struct Caller {
     pub(crate) is_forwarded: bool,
     /// The rights at the member that has relayed the request. They apply, too.
     pub(crate) front: Option<Policy>,
-    /// Its HTTP request, if a proxy may repeat that at another member.
+    /// Its message, if that is a batch, or a proxy may repeat it at another member.
     pub(crate) attempt: Option<Arc<Attempt>>,
     /// The cheats of its batch with which this call's cheat shares a commit.
     pub(crate) gathered: Option<Arc<GatheredCheats>>,
@@ -72,6 +72,26 @@ impl Caller {
             gathered: None,
             guest: None,
         }
+    }
+
+    /// Returns whether it can take its request to another member, and therefore does not wait for
+    /// the end of a partition.
+    pub(crate) fn can_move(&self) -> bool {
+        self.is_forwarded || self.attempt.as_deref().is_some_and(Attempt::has_key)
+    }
+
+    /// Returns whether an earlier call of its batch has waited out the present outage. If each call
+    /// did so, the client's own timeout would end first, and it would send the batch again.
+    pub(crate) fn has_waited_in_vain(&self, node: &Node) -> bool {
+        let attempt = self.attempt.as_deref();
+        attempt.is_some_and(Attempt::has_met_outage) && node.isolation().is_some()
+    }
+
+    /// Returns whether its client would double an effect by sending its request again. A gateway's
+    /// key does not count, because the client's next request gets another one.
+    pub(crate) fn retries_without_key(&self) -> bool {
+        let attempt = self.attempt.as_deref();
+        attempt.is_none_or(|attempt| attempt.is_of_gateway || !attempt.has_key())
     }
 
     /// Returns the chains that its token reaches; `None`: all.
@@ -152,11 +172,21 @@ impl Grant {
 
     /// Makes sure that this member has not missed a revocation. That waits for a majority, unless
     /// one has confirmed the token before and the member has not been cut off since.
-    pub(crate) async fn confirm(&self, node: &Node) -> Result<(), Doubt> {
+    pub(crate) async fn confirm(&self, node: &Node, caller: &Caller) -> Result<(), Doubt> {
         if self.is_confirmed.load(Relaxed) && node.isolation().is_none() {
             return Ok(());
         }
-        if self.issuer.read().await.is_err() || node.isolation().is_some() {
+        if caller.has_waited_in_vain(node) {
+            return Err(Doubt::NoMajority);
+        }
+        // With `--reads local`, the read succeeds without a majority.
+        let ask = async { self.issuer.read().await.is_ok() && node.regains_contact().await };
+        let has_majority = if caller.can_move() {
+            node.unless_partitioned(ask).await == Some(true)
+        } else {
+            ask.await
+        };
+        if !has_majority {
             return Err(Doubt::NoMajority);
         }
         if self.is_revoked() {

@@ -3,7 +3,7 @@
 //! *Invariant.* Each cheat has the result that it would have alone. The shared entry takes effect whole or not at all,
 //! and after a refusal each call sends its own.
 
-use super::Context;
+use super::{Context, writes::until_partition};
 use alloy::primitives::Keccak256;
 use futures::channel::oneshot;
 use parking_lot::Mutex;
@@ -64,7 +64,13 @@ impl GatheredCheats {
         {
             return;
         }
-        match write(context, &waiting).await {
+        let has_key = waiting.iter().any(|call| call.id.is_some());
+        let written = if has_key && context.branch.is_none() {
+            until_partition(&context.node, write(context, &waiting)).await
+        } else {
+            write(context, &waiting).await
+        };
+        match written {
             Ok(None) | Err(WriteError::Rejected(_)) => {}
             written => {
                 for call in waiting {

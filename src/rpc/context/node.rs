@@ -21,13 +21,22 @@ use crate::protocol::{
     limits::Limits,
 };
 use alloy::primitives::B256;
-use futures::future::BoxFuture;
+use futures::future::{BoxFuture, Either, select};
 use praline_chain::evm::trace::KeptReplays;
 use praline_replica::{
     faults::Control,
     peers::{Isolation, Peers},
 };
-use std::sync::{Arc, Weak};
+use std::{
+    pin::pin,
+    sync::{Arc, Weak},
+    time::Duration,
+};
+
+/// The period at which a waiting call looks at the node's contact with its cluster.
+const CONTACT_CHECK: Duration = Duration::from_millis(50);
+/// These checks cover two periods of the members' pulses.
+const CONTACT_CHECKS_MAX: u32 = 10;
 
 /// Identifies a cluster in the config of a joining machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -167,5 +176,36 @@ impl Node {
     /// Returns why this node is cut off from its cluster.
     pub(crate) fn isolation(&self) -> Option<Isolation> {
         self.peers()?.isolation()
+    }
+
+    /// Returns whether this node is cut off from members that may be working.
+    pub(crate) fn is_partitioned(&self) -> bool {
+        self.isolation()
+            .is_some_and(|isolation| isolation.is_partition)
+    }
+
+    /// Runs work that needs a majority. Returns `None` as soon as this node is in a partition.
+    pub(crate) async fn unless_partitioned<T>(&self, work: impl Future<Output = T>) -> Option<T> {
+        let partition = async {
+            while !self.is_partitioned() {
+                self.host.sleep(CONTACT_CHECK).await;
+            }
+        };
+        match select(pin!(work), pin!(partition)).await {
+            Either::Left((result, _)) => Some(result),
+            Either::Right(_) => None,
+        }
+    }
+
+    /// Returns whether this node has contact with a majority. After a stall, the members' pulses
+    /// may come back a little later than the first read.
+    pub(crate) async fn regains_contact(&self) -> bool {
+        for _ in 0..CONTACT_CHECKS_MAX {
+            if self.isolation().is_none() {
+                return true;
+            }
+            self.host.sleep(CONTACT_CHECK).await;
+        }
+        false
     }
 }

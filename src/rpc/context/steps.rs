@@ -43,6 +43,8 @@ pub(crate) const ANSWERED_BY_LATER_READ: &[&str] = &[
 pub(crate) struct WriteAllowance {
     is_single: bool,
     is_used: AtomicBool,
+    /// Whether one of the call's writes has succeeded.
+    has_written: AtomicBool,
     outcome: Mutex<Option<Outcome>>,
 }
 
@@ -51,6 +53,7 @@ impl WriteAllowance {
         Self {
             is_single: !WITH_SEVERAL_WRITES.contains(&method),
             is_used: AtomicBool::new(false),
+            has_written: AtomicBool::new(false),
             outcome: Mutex::default(),
         }
     }
@@ -65,19 +68,23 @@ impl WriteAllowance {
             return Err(Rejection::InvalidValue(reason.to_owned()).into());
         }
         let written = write.await;
-        if matches!(written, Err(WriteError::Rejected(_))) {
-            self.is_used.store(false, Relaxed);
+        match written {
+            Ok(_) => self.has_written.store(true, Relaxed),
+            Err(WriteError::Rejected(_)) => self.is_used.store(false, Relaxed),
+            Err(WriteError::Unavailable(_)) => {}
         }
         written
     }
 
-    /// Keeps a shortage of memory after the write from passing for a refusal, which a client would
-    /// answer by sending the write again.
+    /// Keeps a failure after the write from passing for a refusal, which a client would answer by
+    /// sending the write again.
     pub(crate) fn explain(&self, error: RpcError) -> RpcError {
-        match error.cause() {
-            Some(Cause::Shortage(shortage)) if self.is_used.load(Relaxed) => RpcError::server(
-                format!("the call has taken effect, but its result is missing, because {shortage}"),
-            ),
+        if !self.has_written.load(Relaxed) {
+            return error;
+        }
+        match error.may_happen() {
+            Some(false) => error.after_effect(),
+            None if error.is_retried() => without_result(&error),
             _ => error,
         }
     }
@@ -91,9 +98,21 @@ impl WriteAllowance {
     }
 }
 
+/// Returns the error for a call that has taken effect, and whose result `error` has prevented.
+fn without_result(error: &RpcError) -> RpcError {
+    let reason = match error.cause() {
+        Some(Cause::Shortage(shortage)) => shortage.to_string(),
+        _ => error.message().to_owned(),
+    };
+    RpcError::server(format!(
+        "the call has taken effect, but its result is missing, because {reason}"
+    ))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+    use praline_replica::api::Unavailable;
     use std::future::ready;
 
     #[tokio::test]
@@ -104,6 +123,22 @@ mod tests {
             assert!(allowance.spend(ready(refused)).await.is_err());
             assert!(allowance.spend(ready(Ok(()))).await.is_ok());
             assert_eq!(allowance.spend(ready(Ok(()))).await.is_ok(), may_repeat);
+        }
+    }
+
+    #[tokio::test]
+    async fn no_failure_after_a_write_passes_for_a_refusal() {
+        let outage = || RpcError::from(WriteError::Unavailable(Unavailable::default()));
+        let allowance = WriteAllowance::of("evm_mine_detailed");
+        assert_eq!(allowance.explain(outage()).may_happen(), Some(false));
+
+        allowance.spend(ready(Ok(()))).await.unwrap();
+        let interrupted = allowance.explain(outage());
+        assert_eq!(interrupted.may_happen(), Some(true));
+        let json = String::from_utf8(interrupted.to_json()).unwrap();
+        assert!(json.contains(r#""mayHappen":true"#), "{json}");
+        for error in [RpcError::limit_exceeded("busy"), RpcError::internal("bug")] {
+            assert_eq!(allowance.explain(error).code(), -32000);
         }
     }
 }

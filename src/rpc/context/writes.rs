@@ -11,6 +11,7 @@ use super::{
     attempt::{CallKey, Memo},
     call::{Call, RpcResult},
     host::random,
+    node::Node,
     steps::WriteAllowance,
 };
 use crate::protocol::{error::RpcError, format::Json};
@@ -28,7 +29,9 @@ use praline_chain::{
     refresh::RefreshReport,
 };
 use praline_replica::{
-    api::{Backend, ClusterStatus, MemberChange, MembershipError, ReadError, WriteError},
+    api::{
+        Backend, ClusterStatus, MemberChange, MembershipError, ReadError, Unavailable, WriteError,
+    },
     upstream::ForkTarget,
 };
 use praline_types::{MemberId, RequestId};
@@ -45,6 +48,8 @@ pub(crate) struct Writer {
     chain: Arc<dyn Backend>,
     key: Option<Arc<CallKey>>,
     allowance: Arc<WriteAllowance>,
+    /// The node, if its partition ends the wait for a write because the client tries another one.
+    watched: Option<Arc<Node>>,
 }
 
 impl Writer {
@@ -64,12 +69,30 @@ impl Writer {
         id: Option<RequestId>,
         command: Command,
     ) -> BoxFuture<'_, Result<Outcome, WriteError>> {
-        match (id, command) {
+        let write = match (id, command) {
             (Some(id), command) => self.chain.write_once(command, id),
             (None, Command::Write(write)) => self.chain.write(write),
             (None, Command::Extension(extension)) => self.chain.write_extension(extension),
+        };
+        match &self.watched {
+            Some(node) => Box::pin(until_partition(node, write)),
+            None => write,
         }
     }
+}
+
+/// Waits for a write, but leaves its outcome open once the node is in a partition.
+pub(super) async fn until_partition<T>(
+    node: &Node,
+    write: impl Future<Output = Result<T, WriteError>>,
+) -> Result<T, WriteError> {
+    let interrupted = Unavailable {
+        may_happen: true,
+        retry_after_ms: 1_000,
+        ..Unavailable::default()
+    };
+    let written = node.unless_partitioned(write).await;
+    written.unwrap_or(Err(interrupted.into()))
 }
 
 impl Backend for Writer {
@@ -150,8 +173,12 @@ impl Call {
             return Err(self.refusal());
         }
         super::report::narration::report_forwarding(self);
+        // Without a key, a proxy must not repeat the write, but its socket can connect again.
+        let is_proxied_socket = self.caller.is_forwarded && self.caller.session.is_some();
+        let moves = self.needs_majority() && (self.key.is_some() || is_proxied_socket);
         Ok(Writer {
             chain,
+            watched: moves.then(|| Arc::clone(&self.node)),
             key: self.key.clone(),
             allowance: self
                 .allowance

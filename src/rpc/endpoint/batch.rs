@@ -49,7 +49,12 @@ impl Endpoint {
             Ok(memory) => memory,
             Err(error) => return Some(Reply::to_call("null", self.refusal(error))),
         };
-        let reply = self.run_batch(requests, caller, &memory).await?;
+        // Its calls learn from each other's effects and outages.
+        let caller = Caller {
+            attempt: Some(caller.attempt.clone().unwrap_or_default()),
+            ..caller.clone()
+        };
+        let reply = self.run_batch(requests, &caller, &memory).await?;
         Some(reply.holding(memory))
     }
 

@@ -6,6 +6,7 @@ use crate::context::work::aside;
 use crate::{
     adapters,
     context::{
+        attempt::Attempt,
         call::Call,
         caller::{Caller, Doubt},
     },
@@ -53,8 +54,19 @@ fn doubted(doubt: Doubt, caller: &Caller) -> RpcError {
     }
     if let Some(attempt) = &caller.attempt {
         attempt.turn_away();
+        attempt.note_outage();
+    }
+    if repeats_an_effect(caller) {
+        return RpcError::uncertain(doubt.to_string());
     }
     RpcError::limit_exceeded(doubt.to_string())
+}
+
+/// Returns whether a repetition of the caller's batch would double the effect of an earlier call.
+/// alloy sends a whole batch again if one of its errors asks for that.
+fn repeats_an_effect(caller: &Caller) -> bool {
+    let attempt = caller.attempt.as_deref();
+    attempt.is_some_and(Attempt::may_have_effect) && caller.retries_without_key()
 }
 
 impl Endpoint {
@@ -146,8 +158,10 @@ impl Endpoint {
         } else {
             memory.take_unless_short(bytes)
         };
-        let Err(error) = taken else {
-            return payload;
+        let error = match taken {
+            Ok(()) => return payload,
+            Err(error) if method.is_some_and(|method| method.writes()) => error.unretried(),
+            Err(error) => error,
         };
 
         drop(payload);
@@ -162,19 +176,12 @@ impl Endpoint {
         let context = &self.context;
         if let Some(grant) = &caller.grant
             && !STATUS_METHODS.contains(&&*request.method)
-            && let Err(doubt) = Box::pin(grant.confirm(&context.node)).await
+            && let Err(doubt) = Box::pin(grant.confirm(&context.node, caller)).await
         {
             return self.refusal(doubted(doubt, caller));
         }
         let Some((name, method)) = self.methods.get_key_value(&*request.method) else {
-            let name = log::printable(&request.method);
-            if !caller.is_quiet {
-                context.request_log().called(&name);
-            }
-            return match adapters::constant(&context.node, &name) {
-                Some(result) => ResponsePayload::from(Ok(result.into_bytes())),
-                None => self.refusal(RpcError::method_not_found(&name)),
-            };
+            return self.unlisted(&request.method, caller);
         };
         if !caller.is_quiet {
             context.request_log().called(name);
@@ -233,7 +240,19 @@ impl Endpoint {
         payload
     }
 
-    /// Explains an outage of a node that is cut off, and notes whether a proxy may repeat the call's request.
+    /// Responds to a method that is not in the table.
+    fn unlisted(&self, method: &str, caller: &Caller) -> ResponsePayload {
+        let name = log::printable(method);
+        if !caller.is_quiet {
+            self.context.request_log().called(&name);
+        }
+        match adapters::constant(&self.context.node, &name) {
+            Some(result) => ResponsePayload::from(Ok(result.into_bytes())),
+            None => self.refusal(RpcError::method_not_found(&name)),
+        }
+    }
+
+    /// Explains an outage of a node that is cut off, and decides who may repeat the call's request.
     fn noted(
         &self,
         method: &Method,
@@ -242,12 +261,18 @@ impl Endpoint {
     ) -> Result<Vec<u8>, RpcError> {
         let may_happen = result.as_ref().err().and_then(RpcError::may_happen);
         let isolation = may_happen.and_then(|_| self.context.node.isolation());
+        let is_signed = method.names[0].starts_with("eth_sendRawTransaction");
+        let could_double = repeats_an_effect(caller)
+            || (may_happen == Some(true) && !is_signed && caller.retries_without_key());
         if let Some(attempt) = &caller.attempt {
             // A signed transaction has an effect once, but a gateway must report even that effect.
             let is_repeatable = method.concurrency == Concurrency::Reads
                 || (method.names[0] == "eth_sendRawTransaction" && !attempt.is_of_gateway);
             if !is_repeatable && may_happen != Some(false) {
                 attempt.note_effect();
+            }
+            if isolation.is_some() {
+                attempt.note_outage();
             }
 
             // A shortage of memory concerns all members, and its message names the remedy.
@@ -262,10 +287,17 @@ impl Endpoint {
                 attempt.turn_away();
             }
         }
-        match isolation {
-            Some(isolation) => result.map_err(|error| error.cut_off(&isolation.reason)),
-            None => result,
-        }
+        result.map_err(|error| {
+            let error = match isolation {
+                Some(isolation) => error.cut_off(&isolation.reason),
+                None => error,
+            };
+            if could_double {
+                error.unretried()
+            } else {
+                error
+            }
+        })
     }
 
     /// Drives a call, and wakes its batch after each slow poll, so that other tasks of this thread can run. Also
@@ -327,10 +359,11 @@ impl Endpoint {
             None => running.right_future(),
         };
         let running = running.instrument(span);
-        let Ok(result) = AssertUnwindSafe(running).catch_unwind().await else {
+        let result = AssertUnwindSafe(running).catch_unwind().await;
+        let result = result.unwrap_or_else(|_| {
             tracing::error!(method = name, "a method panicked");
-            return Err(RpcError::internal("the method failed inside the node"));
-        };
+            Err(RpcError::internal("the method failed inside the node"))
+        });
         let result = match allowance {
             Some(allowance) => result.map_err(|error| allowance.explain(error)),
             None => result,

@@ -80,7 +80,15 @@ impl Urls {
             context.node.policy.check(name, method.access, &caller)?;
             let (mut call, _cancel) = Call::new(context, name, &caller);
             call.allowance = method.allowance();
-            forked::run(method, call, relayed.params.as_deref()).await
+            let result = forked::run(method, call, relayed.params.as_deref()).await;
+            // The other member gets no cause with which it could choose the code itself.
+            result.map_err(|error| {
+                if method.writes() {
+                    error.unretried()
+                } else {
+                    error
+                }
+            })
         };
         let result = run.await;
         result
@@ -213,7 +221,7 @@ async fn at_owner(
         Some(outcome) => outcome
             .map(|json| Json::raw(Vec::from(json)))
             .map_err(|json| RpcError::from_json(&json)),
-        None => Err(RpcError::limit_exceeded(format!(
+        None => Err(RpcError::uncertain(format!(
             "{} has this name, and has stopped responding; the call may have happened",
             peer.name
         ))),

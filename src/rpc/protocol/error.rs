@@ -2,8 +2,9 @@
 //!
 //! The codes are chosen for how ethers, viem, web3 and alloy react to them. A revert is 3, with its data. A rejected
 //! transaction is -32003 with geth's message, because viem sends a second request after -32000. Permanent errors never
-//! use -32603 or -32005, because viem retries those. A cluster outage is -32005, which clients retry, and becomes
-//! -32002 after a longer time without a quorum.
+//! use -32603 or -32005, because viem retries those, and alloy the latter. A cluster outage is
+//! -32005. It becomes -32002 after a longer time without a quorum, and for a write that a retry
+//! could double.
 //! An adapter replaces codes and messages as the last step, by the error's [`Cause`].
 
 mod access_list;
@@ -33,7 +34,7 @@ use praline_chain::{
 };
 use praline_replica::api::Unavailable;
 use praline_solidity as solidity;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 pub(crate) const TRANSACTION_REJECTED: i32 = -32003;
 const LIMIT_EXCEEDED: i32 = -32005;
@@ -52,7 +53,7 @@ const UNKNOWN_CHAIN: i32 = 4902;
 const RECEIPT_TIMEOUT: i32 = 4;
 
 /// The style of errors.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum ErrorProfile {
     /// geth's texts, with the codes that client libraries handle best.
@@ -139,7 +140,7 @@ pub(crate) enum Cause {
 }
 
 /// The data of an outage error.
-#[derive(Serialize)]
+#[derive(Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct UnavailableData {
     retry_after_ms: u64,
@@ -359,6 +360,39 @@ impl RpcError {
     /// Returns the error for a limit of this server. A later retry may succeed.
     pub(crate) fn limit_exceeded(message: impl Into<String>) -> Self {
         Self::new(LIMIT_EXCEEDED, message)
+    }
+
+    /// Returns the error for a call that may have had an effect, and must not be retried blindly.
+    pub(crate) fn uncertain(message: impl Into<String>) -> Self {
+        Self::new(RESOURCE_UNAVAILABLE, message)
+    }
+
+    /// Returns whether client libraries send the request again by themselves.
+    pub(crate) fn is_retried(&self) -> bool {
+        // An imitated node gives -32603 for a revert, which its users' tests expect.
+        self.code() == LIMIT_EXCEEDED || (self.code() == INTERNAL_ERROR && self.cause.is_none())
+    }
+
+    /// Returns the error with a code that no client retries.
+    pub(crate) fn unretried(self) -> Self {
+        if self.is_retried() {
+            self.recoded(RESOURCE_UNAVAILABLE)
+        } else {
+            self
+        }
+    }
+
+    /// Returns the error of an outage that has interrupted a call after its first effect.
+    pub(crate) fn after_effect(self) -> Self {
+        let data = self.object.data().map(serde_json::value::RawValue::get);
+        let data = data.and_then(|data| serde_json::from_str(data).ok());
+        let data = UnavailableData {
+            may_happen: true,
+            ..data.unwrap_or_default()
+        };
+        self.noting("the write may still happen")
+            .having(data)
+            .because(Cause::Unavailable { may_happen: true })
     }
 
     /// Returns the error for a bug in the node.

@@ -120,3 +120,9 @@ test('the fence adds no entry to the log', async () => {
   };
   assert.deepEqual([await entriesOfSend(members[0]), await entriesOfSend(url)], [1, 1]);
 });
+
+test('the gateway names a member whose link is too slow for the fence', async () => {
+  gatewayLinks[1].delayMs = 900;
+  await cluster.gateway.until(/node2 takes longer than 600 ms/g);
+  gatewayLinks[1].delayMs = 0;
+});

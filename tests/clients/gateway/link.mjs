@@ -15,6 +15,8 @@ export class Link {
   #sockets = new Set();
   /** The link is cut as soon as a client sends this many bytes at once. */
   cutAtBytes = Infinity;
+  /** The time for which the server's bytes are on the way. */
+  delayMs = 0;
 
   static async to(port) {
     const link = new Link();
@@ -33,7 +35,11 @@ export class Link {
     ]) {
       this.#sockets.add(from);
       from.on('error', () => {});
-      from.on('data', (bytes) => runOrHold(this.#held, () => to.write(bytes)));
+      from.on('data', (bytes) => {
+        const deliver = () => runOrHold(this.#held, () => to.write(bytes));
+        if (from === server && this.delayMs > 0) setTimeout(deliver, this.delayMs);
+        else deliver();
+      });
       from.on('close', () => {
         this.#sockets.delete(from);
         runOrHold(this.#heldEnds, () => to.end());

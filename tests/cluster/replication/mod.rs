@@ -15,4 +15,5 @@ mod membership;
 mod namespaces;
 pub(crate) mod one_url;
 mod races;
+mod stalls;
 mod writes;

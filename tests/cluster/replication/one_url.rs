@@ -266,7 +266,8 @@ async fn each_of_the_equal_calls_in_a_repeated_batch_has_one_effect() {
 
 #[tokio::test]
 async fn a_member_that_is_cut_off_says_so_and_the_election_closes_nothing() {
-    let mut cluster = start("", &["--allow-faults"]).await;
+    // Requests wait out this time before they are refused.
+    let mut cluster = start("", &["--allow-faults", "--write-timeout", "8000"]).await;
     let leader = cluster.leader().await;
     let (lost, other) = (&cluster.nodes[leader], &cluster.nodes[(leader + 1) % 3]);
     let (mut closed, mut open) = (subscribe(lost, "/").await, subscribe(other, "/").await);

@@ -164,7 +164,7 @@ impl Store {
 
 fn network_of(chain: &Chain) -> Network {
     let base = &chain.fork()?.base;
-    Some((base.network.as_ref()).map_or(base.chain_id, |network| network.chain_id))
+    Some(base.network_chain_id())
 }
 
 #[cfg(test)]

@@ -40,10 +40,10 @@ impl From<MembershipError> for RpcError {
     fn from(error: MembershipError) -> Self {
         let message = error.to_string();
         match error {
-            MembershipError::NotLeader { .. }
-            | MembershipError::NoMajority { .. }
-            | MembershipError::Uncertain
-            | MembershipError::Stopped(_) => Self::limit_exceeded(message),
+            MembershipError::NotLeader { .. } | MembershipError::NoMajority { .. } => {
+                Self::limit_exceeded(message)
+            }
+            MembershipError::Uncertain | MembershipError::Stopped(_) => Self::uncertain(message),
             MembershipError::Unknown { .. }
             | MembershipError::Taken { .. }
             | MembershipError::Name(_)

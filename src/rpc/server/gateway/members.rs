@@ -6,7 +6,7 @@
 use super::{
     attempts::Attempts,
     forward::Route,
-    wire::{self, Lease, PROBE_QUERY, Report, Ticket},
+    wire::{self, LEASE_TIME, Lease, PROBE_QUERY, Report, Ticket},
 };
 use alloy::primitives::B256;
 use futures::future::join_all;
@@ -21,6 +21,14 @@ use tokio::{
 const PROBE_PERIOD: Duration = Duration::from_millis(200);
 /// The time after which a member that has not answered a probe counts as frozen.
 const PROBE_LIMIT: Duration = Duration::from_millis(1500);
+/// The longest round trip at which a lease always arrives in time. A member's reading is up to two
+/// round trips and one period old when a request brings it back.
+const ROUND_TRIP_MAX: Duration = LEASE_TIME
+    .saturating_sub(PROBE_PERIOD)
+    .checked_div(2)
+    .expect("2 is not 0");
+/// The number of probes in a row that must be slower, so that a hiccup is not reported.
+const SLOW_PROBES: u32 = 3;
 const REPORT_BYTES_MAX: usize = 16 << 10;
 /// The time without a ready member after which requests stop waiting for one.
 const OUTAGE_AFTER: Duration = Duration::from_secs(5);
@@ -79,6 +87,8 @@ struct Observed {
     problem: Option<String>,
     problem_since: Option<Instant>,
     is_reported_missing: bool,
+    /// The number of its last answers that took longer than [`ROUND_TRIP_MAX`].
+    slow_probes: u32,
 }
 
 #[derive(Debug)]
@@ -141,7 +151,11 @@ impl Members {
                 let attempts = &members.attempts[index];
                 loop {
                     drop(timeout(PROBE_PERIOD, attempts.wants_probe.notified()).await);
-                    members.observe(index, members.all[index].probe(attempts).await);
+                    let began = Instant::now();
+                    let report = members.all[index].probe(attempts).await;
+                    let is_slow = report.is_ok() && began.elapsed() > ROUND_TRIP_MAX;
+                    members.observe(index, report);
+                    members.note_speed(index, is_slow);
                 }
             });
         }
@@ -169,6 +183,21 @@ impl Members {
         });
     }
 
+    fn note_speed(&self, index: usize, is_slow: bool) {
+        self.view.send_if_modified(|view| {
+            let member = &mut view.members[index];
+            member.slow_probes = if is_slow {
+                member.slow_probes.saturating_add(1)
+            } else {
+                0
+            };
+            if member.slow_probes == SLOW_PROBES {
+                (self.print)(&too_slow(member.name.as_deref().unwrap_or_default()));
+            }
+            false
+        });
+    }
+
     /// Returns the id of the cluster, once a member has told it.
     pub(super) fn cluster(&self) -> Option<B256> {
         self.view.borrow().cluster
@@ -190,6 +219,9 @@ impl Members {
         let name = member.name.as_deref()?;
         if member.cluster != view.cluster {
             return Some(other_cluster(name));
+        }
+        if member.problem.is_none() && member.slow_probes >= SLOW_PROBES {
+            return Some(too_slow(name));
         }
         Some(format!("{name} says: {}", member.problem.as_deref()?))
     }
@@ -283,6 +315,14 @@ impl Observed {
             self.is_stalled = false;
         }
     }
+}
+
+fn too_slow(name: &str) -> String {
+    format!(
+        "{name} takes longer than {} ms to answer the gateway, so requests to it may stall or \
+         fail; run the gateway closer to it",
+        ROUND_TRIP_MAX.as_millis()
+    )
 }
 
 fn other_cluster(name: &str) -> String {

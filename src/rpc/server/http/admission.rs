@@ -118,7 +118,9 @@ pub(super) async fn admit(
     if denied.is_none() && !is_public {
         denied = match &caller.grant {
             Some(_) if may_show_status(request, shared) => None,
-            Some(grant) => Box::pin(token::confirm(grant, shared.main())).await.err(),
+            Some(grant) => Box::pin(token::confirm(grant, &caller, shared.main()))
+                .await
+                .err(),
             None => admit_anonymous(headers, &mut caller, shared).err(),
         };
     }

@@ -254,11 +254,7 @@ async fn route(
     let is_get = matches!(*request.method(), Method::GET | Method::HEAD);
     let is_health = path == HEALTH || (shared.numbered_branches && path == pool::HEALTH);
     if is_get && is_health && !websocket::is_upgrade(&request) {
-        let may_be_owner = link.is_local && caller.client != Client::Page && !caller.is_forwarded;
-        let hint = may_be_owner.then(|| owner::hint(&request, shared));
-        return hint
-            .flatten()
-            .unwrap_or_else(|| text(StatusCode::OK, "ok\n"));
+        return health(&request, &caller, shared, link);
     }
     if is_get && path == READY && !websocket::is_upgrade(&request) {
         return ready(shared, request.uri().query());
@@ -307,6 +303,19 @@ async fn route(
             response
         }
     }
+}
+
+fn health(
+    request: &Request<Incoming>,
+    caller: &Caller,
+    shared: &Shared,
+    link: &Link,
+) -> Response<Parts> {
+    let may_be_owner = link.is_local && caller.client != Client::Page && !caller.is_forwarded;
+    if may_be_owner && let Some(hint) = owner::hint(request, shared) {
+        return hint;
+    }
+    text(StatusCode::OK, "ok\n")
 }
 
 fn open_websocket(

@@ -3,8 +3,9 @@
 
 use super::{
     backup::ResponseBody,
+    call::IDEMPOTENCY_KEY,
     page, pool,
-    response::crowded,
+    response::{JSON, crowded, plain},
     route::{RouteError, Target},
 };
 use crate::{
@@ -13,6 +14,7 @@ use crate::{
         peers::{Name, Opening},
     },
     endpoint::relay::{owner, silent},
+    protocol::{error::RpcError, response::Reply},
     server::{
         fence::Fence,
         shared::{Link, Shared, stopped},
@@ -86,6 +88,8 @@ pub(super) async fn respond(
         return crowded().map(Either::Left);
     }
     let node = &shared.main().node;
+    let may_double =
+        request.method() == Method::POST && !request.headers().contains_key(IDEMPOTENCY_KEY);
     let upgraded = hyper::upgrade::on(&mut request);
     let exchange = async {
         let id = u128::from_be_bytes(random(&*node.host).ok()?);
@@ -106,6 +110,12 @@ pub(super) async fn respond(
             "{} has this URL, and has stopped responding; the URL ends with it",
             peer.name
         );
+        // web3.py repeats a cheat after any status of failure, and the member may only be frozen.
+        if may_double {
+            let error = RpcError::uncertain(format!("{message}, and the call may have happened"));
+            let reply = Reply::to_call("null", Err(error).into());
+            return plain(StatusCode::OK, reply.into_text().into(), Some(JSON)).map(Either::Left);
+        }
         return Response::from(RouteError {
             status: StatusCode::BAD_GATEWAY,
             message,

@@ -6,7 +6,7 @@
 use crate::context::{
     Context,
     access::GET_A_TOKEN,
-    caller::{Doubt, Grant},
+    caller::{Caller, Doubt, Grant},
 };
 use hyper::{Request, StatusCode, Uri, header};
 use praline_chain::tokens::PREFIX;
@@ -113,9 +113,13 @@ pub(crate) async fn grant(secret: &str, context: &Context) -> Result<Option<Gran
 }
 
 /// Denies a token unless a majority confirms that it is still valid.
-pub(super) async fn confirm(grant: &Grant, context: &Context) -> Result<(), Denied> {
+pub(super) async fn confirm(
+    grant: &Grant,
+    caller: &Caller,
+    context: &Context,
+) -> Result<(), Denied> {
     grant
-        .confirm(&context.node)
+        .confirm(&context.node, caller)
         .await
         .map_err(|doubt| match doubt {
             Doubt::NoMajority => Denied::Unconfirmed,

@@ -15,7 +15,6 @@ use crate::{
     protocol::response::Reply,
     server::{http::token, shared::EVICTION_TIME},
 };
-use futures::FutureExt as _;
 use hyper::body::Bytes;
 use praline_net::limiter::IdleSlot;
 use praline_types::Reservation;
@@ -167,8 +166,15 @@ async fn exchange<T: Transport>(
     // A received message that is waiting for its permit. No other message is read until it starts.
     let mut next: Option<Received> = None;
     loop {
-        let can_read = next.is_none() && calls.len() < limits.calls_per_connection;
         let is_first = calls.len() == 0;
+        let is_cut_off = *isolation.borrow_and_update()
+            && movable.is_none()
+            && needs_majority(endpoint, caller, &session);
+        // Running calls are answered first, because clients repeat those of a closed socket.
+        if is_cut_off && is_first {
+            return Some((transport, End::CutOff));
+        }
+        let can_read = !is_cut_off && next.is_none() && calls.len() < limits.calls_per_connection;
         notifier.set_has_calls(!is_first);
         // A connection without a running call may be evicted.
         if is_first && next.is_none() {
@@ -181,7 +187,7 @@ async fn exchange<T: Transport>(
         let step = tokio::select! {
             biased;
             end = &mut ended => Err(end),
-            () = isolation.wait_for(|is_isolated| *is_isolated).map(drop), if movable.is_none() && needs_majority(endpoint, caller, &session) => Err(End::CutOff),
+            Ok(()) = isolation.changed() => Ok(()),
             () = &mut revoked => Err(End::Revoked),
             () = slot.evicted() => Err(End::Crowded),
             permit = caller.quota.extra(is_first), if next.is_some() => {
