@@ -35,7 +35,8 @@ struct Kept {
 #[derive(Clone, Copy, Debug)]
 struct End {
     gas_left: u64,
-    lowest_tip: u128,
+    lowest_priority: u128,
+    order: Order,
     /// Whether the block has all transactions without a nonce gap before them.
     has_all: bool,
 }
@@ -67,7 +68,8 @@ impl PendingBlock {
         if is_exact && !chain.pool.is_empty() && !cancel.is_cancelled() {
             let empty = End {
                 gas_left: chain.spec.gas_in_block(built.block.header.gas_limit),
-                lowest_tip: u128::MAX,
+                lowest_priority: u128::MAX,
+                order: chain.order(),
                 has_all: built.block.transactions.len() == chain.pool.pending_len(),
             };
             self.keep(Kept {
@@ -169,14 +171,12 @@ impl End {
     fn after(self, built: &BuiltBlock) -> Self {
         let header = &built.block.header;
         let base_fee = header.base_fee_per_gas.unwrap_or_default();
-        let tips = built
-            .block
-            .transactions
-            .iter()
-            .filter_map(|transaction| transaction.effective_tip(base_fee));
+        let transactions = built.block.transactions.iter();
+        let priorities =
+            transactions.filter_map(|transaction| self.order.priority(transaction, base_fee));
         Self {
             gas_left: self.gas_left.saturating_sub(header.gas_used),
-            lowest_tip: tips.fold(self.lowest_tip, u128::min),
+            lowest_priority: priorities.fold(self.lowest_priority, u128::min),
             ..self
         }
     }
@@ -186,15 +186,12 @@ impl End {
         let header = chain.next_header(timestamp);
         let base_fee = header.base_fee_per_gas.unwrap_or_default();
         added.iter().all(|transaction| {
-            let tip = transaction.effective_tip(base_fee).unwrap_or_default();
+            let priority = self.order.priority(transaction, base_fee);
             // From Amsterdam on, gas above the cap is of another kind.
             let gas = transaction.envelope.gas_limit();
-            self.comes_last(tip, chain) && gas.min(MAX_TX_GAS_LIMIT_OSAKA) > self.gas_left
+            priority <= Some(self.lowest_priority)
+                && gas.min(MAX_TX_GAS_LIMIT_OSAKA) > self.gas_left
         })
-    }
-
-    fn comes_last(self, tip: u128, chain: &Chain) -> bool {
-        chain.spec.order == Order::Fifo || tip <= self.lowest_tip
     }
 
     /// Returns whether the next block of `chain` has these transactions last, and in this order.
@@ -208,13 +205,13 @@ impl End {
         }
         let base_fee = header.base_fee_per_gas.unwrap_or_default();
         added.iter().all(|transaction| {
-            let tip = transaction.effective_tip(base_fee);
-            let tip = tip.filter(|tip| self.comes_last(*tip, chain));
+            let priority = self.order.priority(transaction, base_fee);
+            let priority = priority.filter(|priority| *priority <= self.lowest_priority);
             let gas_left = self.gas_left.checked_sub(transaction.envelope.gas_limit());
-            let Some((lowest_tip, gas_left)) = tip.zip(gas_left) else {
+            let Some((lowest_priority, gas_left)) = priority.zip(gas_left) else {
                 return false;
             };
-            (self.gas_left, self.lowest_tip) = (gas_left, lowest_tip);
+            (self.gas_left, self.lowest_priority) = (gas_left, lowest_priority);
             !transaction.is_blob()
         })
     }

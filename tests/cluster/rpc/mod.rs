@@ -3,6 +3,7 @@
 mod amsterdam;
 mod batches;
 mod cheats;
+mod clocks_and_order;
 mod estimates;
 mod execution_apis;
 mod frameworks;

@@ -6,7 +6,7 @@ use crate::{
     command::{Cheat, Extension, Write},
     load::{LoadPart, LoadStep},
     spec::{
-        ChainSpec,
+        ChainSpec, Order,
         habits::{Habits, LoggedHabits},
     },
     state::{AccountInfo, StateError, StateOverlay},
@@ -31,6 +31,14 @@ impl Chain {
     #[doc(hidden)]
     pub fn habits(&self) -> Habits {
         self.spec.local().habits
+    }
+
+    /// Returns the order in which this node's blocks take transactions from the pool.
+    pub(crate) fn order(&self) -> Order {
+        match self.spec.order {
+            Order::Fees if self.habits().orders_by_fee_cap => Order::FeeCaps,
+            order => order,
+        }
     }
 
     /// Puts other habits in force, and remembers the present ones for the blocks so far.

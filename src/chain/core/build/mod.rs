@@ -179,7 +179,7 @@ impl Chain {
             least_price =
                 least_price.max(self.settings.min_gas_price.try_into().unwrap_or(u64::MAX));
         }
-        pool.ready_now(|sender| self.nonce(sender), least_price, self.spec.order)
+        pool.ready_now(|sender| self.nonce(sender), least_price, self.order())
     }
 
     fn build_from(

@@ -121,7 +121,7 @@ impl Chain {
             let base_fee = header.base_fee_per_gas.unwrap_or_default();
             let ready =
                 self.pool()
-                    .ready_now(|sender| self.nonce(sender), base_fee, self.spec().order)?;
+                    .ready_now(|sender| self.nonce(sender), base_fee, self.order())?;
             let blob_gas = rules.blobs.map_or(0, |p| p.max_blob_gas_per_block());
             let blob_base_fee = rules.blobs.zip(header.excess_blob_gas);
             let blob_base_fee = blob_base_fee.map_or(0, |(p, excess)| p.calc_blob_fee(excess));

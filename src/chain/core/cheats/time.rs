@@ -86,6 +86,23 @@ impl Chain {
         clock.map_or(0, |clock| self.head.header.timestamp.saturating_sub(clock))
     }
 
+    /// Returns the increase that must precede a cheat after which blocks follow the clock again.
+    /// Their time would otherwise stand still until the clock has reached the newest block.
+    pub fn catching_up_before(&self, cheat: &Cheat, now_ms: u64) -> Option<Cheat> {
+        let has_step = self.settings.block_timestamp_interval.is_some();
+        let needs_clock = match cheat {
+            Cheat::SetBlockTimestampInterval { seconds: None } => has_step,
+            Cheat::SetIntervalMining { interval_ms } | Cheat::SetMixedMining { interval_ms } => {
+                !has_step && (1..1000).contains(interval_ms)
+            }
+            _ => false,
+        };
+        let clock = self.settings.unbounded_clock(self.real_time(now_ms));
+        let seconds = i128::from(self.earliest_time()).saturating_sub(clock);
+        (needs_clock && seconds > 0 && !self.starts_clock())
+            .then_some(Cheat::IncreaseTime { seconds })
+    }
+
     /// Returns the time from which an interval counts: the newest block's if it is ahead of the clock. If blocks have a
     /// fixed interval, only increases move it.
     fn time(&self, now_ms: u64) -> Option<u64> {

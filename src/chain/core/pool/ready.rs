@@ -27,11 +27,22 @@ pub struct ReadyTransactions {
 /// A sender's next transaction. The greatest comes first. Arrivals are unique, so the order is total.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Candidate {
-    /// The effective tip; 0 if the order does not depend on it.
-    tip: u128,
+    priority: u128,
     arrival: Reverse<u64>,
     sender: Address,
     nonce: u64,
+}
+
+impl Order {
+    /// Returns the value by which a transaction comes earlier; `None` if it cannot pay the base fee.
+    pub(crate) fn priority(self, transaction: &SignedTransaction, base_fee: u64) -> Option<u128> {
+        let tip = transaction.effective_tip(base_fee)?;
+        Some(match self {
+            Self::Fees => tip,
+            Self::Fifo => 0,
+            Self::FeeCaps => transaction.fee_cap(),
+        })
+    }
 }
 
 impl ReadyTransactions {
@@ -104,13 +115,8 @@ fn candidate(
         transaction,
         arrival,
     } = queue.by_nonce().get(&nonce)?;
-    let tip = transaction.effective_tip(base_fee)?;
-    let tip = match order {
-        Order::Fees => tip,
-        Order::Fifo => 0,
-    };
     Some(Candidate {
-        tip,
+        priority: order.priority(transaction, base_fee)?,
         arrival: Reverse(*arrival),
         sender,
         nonce,

@@ -26,6 +26,8 @@ pub struct Habits {
     pub creates_without_data: bool,
     /// Whether a transaction below the minimum gas price waits in the pool while automine is off.
     pub pools_underpriced: bool,
+    /// Whether a block orders transactions by their fee caps instead of their tips.
+    pub orders_by_fee_cap: bool,
     /// Whether a transaction may be signed for any chain. Followers need this habit too, so only a chain whose members
     /// share one config may have it.
     pub accepts_any_chain_id: bool,
@@ -103,6 +105,7 @@ impl Habits {
         senders_may_have_code: false,
         creates_without_data: false,
         pools_underpriced: false,
+        orders_by_fee_cap: false,
         accepts_any_chain_id: false,
         has_geths_limits: false,
         dumps_cleared_slots: false,

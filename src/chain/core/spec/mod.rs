@@ -42,6 +42,8 @@ pub enum Order {
     Fees,
     /// The order of arrival.
     Fifo,
+    /// The highest fee cap, which is what anvil means by fees. No spec stores it.
+    FeeCaps,
 }
 
 /// The genesis block of a chain.
@@ -225,7 +227,7 @@ impl ChainSpec {
     }
 
     /// Lets the chain have one hardfork from its genesis block on.
-    pub(crate) fn begin_at(&mut self, hardfork: Hardfork) {
+    pub fn begin_at(&mut self, hardfork: Hardfork) {
         if self.genesis.gas_limit == GenesisSpec::gas_limit_at(self.genesis_rules().fork) {
             self.genesis.gas_limit = GenesisSpec::gas_limit_at(hardfork);
         }

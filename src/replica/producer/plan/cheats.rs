@@ -1,6 +1,6 @@
 //! Plans cheats, and the entries of a reset.
 
-use super::{Decision, Leader, Proposal, Refusal, Task, single::Planned, task_for};
+use super::{Decision, Leader, Need, Proposal, Refusal, Task, single::Planned, task_for};
 use crate::producer::older;
 use praline_chain::{
     Chain,
@@ -33,6 +33,9 @@ pub(super) fn cheat(leader: &mut Leader<'_>, cheat: &Cheat) -> Planned {
         chain.check_kept(cheat, &*node.shared.archive)?;
     }
     let (cheat, outcome) = chain.resolve_cheat(cheat.clone(), leader.now_ms())?;
+    if let Some(increase) = chain.catching_up_before(&cheat, leader.now_ms()) {
+        return Err(Refusal::NotYet(Need::Cheat(Box::new(increase))));
+    }
     if restarts_interval(chain, &cheat) {
         leader.notes.next_interval_ms = None;
     }

@@ -85,6 +85,8 @@ pub(super) enum Need {
     Versions(u32),
     /// The chain has an entry with this extension.
     Entry(Box<Extension>),
+    /// The chain has an entry with this cheat.
+    Cheat(Box<Cheat>),
 }
 
 /// Returns the task for a command. Its entries answer `request`, which is either the client's

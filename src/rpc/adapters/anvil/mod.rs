@@ -31,6 +31,7 @@ pub(super) static PERSONA: Persona = Persona {
         habits.logged.reverts_gas_limit = true;
         habits.logged.skips_mocked_system_calls = true;
         habits.keeps_named_time = true;
+        habits.orders_by_fee_cap = true;
         habits.senders_may_have_code = true;
         habits.reverts_silently = true;
         habits.creates_without_data = true;

@@ -61,7 +61,7 @@ async fn node_info(call: Call) -> RpcResult {
         o.text(
             "transactionOrder",
             match chain.spec().order {
-                Order::Fees => "fees",
+                Order::Fees | Order::FeeCaps => "fees",
                 Order::Fifo => "fifo",
             },
         );

@@ -2,7 +2,10 @@
 
 use crate::{
     context::call::{Call, RpcResult, is_pending},
-    methods::table::{FromParam, Method, Parameter, methods},
+    methods::{
+        forked,
+        table::{FromParam, Method, Parameter, methods},
+    },
     protocol::{
         error::{Cause, RpcError},
         format::{Json, Object, write_data},
@@ -11,8 +14,9 @@ use crate::{
     },
 };
 use alloy::{
+    consensus::constants::EMPTY_ROOT_HASH,
     eips::BlockId,
-    primitives::{Address, B256, Bytes, KECCAK256_EMPTY, U256, hex},
+    primitives::{Address, B256, Bytes, KECCAK256_EMPTY, U64, U256, hex},
 };
 use praline_chain::{
     Chain,
@@ -21,6 +25,8 @@ use praline_chain::{
     view::{View, ViewError},
 };
 use praline_types::memory::{MemoryReservation, User};
+use serde::Deserialize;
+use serde_json::json;
 use std::sync::Arc;
 
 /// The nodes that prove a slot of a large contract, and the JSON of its other fields.
@@ -284,18 +290,47 @@ fn prove_known(
 /// Implements geth's and anvil's `eth_getAccount`.
 async fn account(call: Call, address: Address, block: Option<BlockId>) -> RpcResult {
     let read = move |view: &View| {
-        let (_, state) = view.block_and_base(block.unwrap_or_default())?;
-        Ok((state.account(address)?, state.storage_root(address)))
+        let (block, state) = view.block_and_base(block.unwrap_or_default())?;
+        let fork = view.chain().fork().map(|fork| fork.point());
+        let fork = fork.filter(|fork| fork.hash == block.hash);
+        Ok((state.account(address)?, state.storage_root(address), fork))
     };
-    let (Some(account), storage_root) = call.run_on_view(read).await? else {
+    let (Some(account), mut storage_root, fork) = call.run_on_view(read).await? else {
         return Ok(Json::null());
     };
+    // The fork knows only the slots that it has read.
+    if let Some(fork) = fork
+        && account.code_hash != KECCAK256_EMPTY
+        && let Some(root) = network_storage_root(&call, address, fork.number).await?
+    {
+        storage_root = root;
+    }
     Ok(Json::object(|o| {
         o.data("codeHash", account.code_hash);
         o.data("storageRoot", storage_root);
         o.quantity("balance", account.balance);
         o.quantity("nonce", account.nonce);
     }))
+}
+
+/// Asks a fork's network for the root of an account's storage; `None` if that is empty there.
+/// Fewer providers have `eth_getAccount` than `eth_getProof`.
+async fn network_storage_root(
+    call: &Call,
+    address: Address,
+    block: u64,
+) -> Result<Option<B256>, RpcError> {
+    #[derive(Deserialize)]
+    #[serde(rename_all = "camelCase")]
+    struct Proof {
+        storage_hash: B256,
+    }
+    let params = json!([address, [], U64::from(block)]).to_string();
+    let answer = forked::pass(call, "eth_getProof", params).await?;
+    let proof: Proof = serde_json::from_slice(answer.as_bytes())
+        .map_err(|error| RpcError::server(format!("the network's proof is invalid: {error}")))?;
+    // geth gives zero for an account that does not exist.
+    Ok(Some(proof.storage_hash).filter(|root| ![B256::ZERO, EMPTY_ROOT_HASH].contains(root)))
 }
 
 /// Returns balance, nonce and code together.
