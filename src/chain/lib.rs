@@ -59,7 +59,8 @@ pub mod archive {
 /// Chains as JSON in anvil's format.
 pub mod dump {
     pub use praline_chain_core::dump::{
-        Dump, DumpError, FACTS_FORMAT, FORMAT, FactsFile, Options, load, write, write_with,
+        Dump, DumpError, DumpedRules, FACTS_FORMAT, FORMAT, FactsFile, Options, load, write,
+        write_with,
     };
     pub use praline_chain_runs::trace::write_traced;
 }

@@ -366,12 +366,12 @@ export interface CreateChainOptions {
   readonly fork?: { readonly network: string; readonly block?: number };
   /** The chain to copy: `main`, `NAME` or `NAME/branch/BRANCH`. It excludes `fork` and `hardfork`. */
   readonly from?: string;
-  /** Default: that of the network or source, else the name if it is a number, else that of the main chain. */
+  /** Default: the source's, else the name if it is a number, else the main chain's, followed by the network's for a fork. */
   readonly chainId?: number;
   readonly hardfork?: string;
   /** Seconds between blocks. Default: a block for each transaction. */
   readonly blockTime?: number;
-  /** The seconds without clients after which the chain is deleted; 0: never. Default: a week. */
+  /** The seconds without clients after which the chain is deleted; 0, the default: never. */
   readonly ttl?: number;
 }
 

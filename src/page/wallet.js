@@ -64,7 +64,7 @@ const button = (name, provider) => html`<button class="plain" @click=${() => add
 function warning() {
   const { chainId, forkChainId } = /** @type {any} */ (chain.settings);
   return chainId === forkChainId && ![1337, 31337].includes(chainId) ? html`<p class="added"><em>This fork has its network's chain ID, so a wallet may stay on that network
-    and spend real money.</em> Give the fork a different chain ID with <code>--chain-id 31337</code>.</p>` : '';
+    and spend real money.</em> Start a new fork with <code>--chain-id 31337</code> to avoid that.</p>` : '';
 }
 
 /** A wallet cannot reach nodes that all run in tabs. */

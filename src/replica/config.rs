@@ -70,6 +70,8 @@ pub struct ChainSettings {
     pub idle_ms: u64,
     /// The time without use after which a chain is deleted, unless it has its own; 0: never.
     pub ttl_ms: u64,
+    /// The reason for which this member creates no chains, if there is one.
+    pub refusal: Option<String>,
 }
 
 impl Default for ChainSettings {
@@ -80,7 +82,8 @@ impl Default for ChainSettings {
             count_max: 1_024,
             bytes_max: 1 << 30,
             idle_ms: 600_000,
-            ttl_ms: 7 * 86_400_000,
+            ttl_ms: 0,
+            refusal: None,
         }
     }
 }

@@ -14,7 +14,7 @@ use crate::{
     log::ReplicatedLog,
     message::{self, UpstreamQuery, UpstreamResponse},
     shared::Shared,
-    upstream::{ForkTarget, Upstream, UpstreamError, Worth, with_first_facts},
+    upstream::{ForkTarget, Upstream, UpstreamError, Worth, find_base, with_first_facts},
 };
 use alloy::primitives::{U64, keccak256};
 use futures::future::join_all;
@@ -130,7 +130,7 @@ impl Fetcher {
     /// Finds a block for a new fork with this member's own connection.
     async fn own_base(&self, block: Option<String>) -> Result<UpstreamResponse, UpstreamError> {
         let own = self.own().ok_or(UpstreamError::NoUrl)?;
-        let base = own.base(block_target(block)).await?;
+        let base = find_base(&**own, block_target(block), &self.shared.head()).await?;
         Ok(UpstreamResponse::Base(Box::new(base)))
     }
 
@@ -296,7 +296,7 @@ impl Fetcher {
         }
         let own = self.own.get().ok_or(UpstreamError::NoUrl)?;
         let has_url = target.url.is_some();
-        let base = own.base(target).await?;
+        let base = find_base(&**own, target, &chain).await?;
         // The guard also restores the URL if the client disconnects before the facts are read.
         let mut undo = UndoOnDrop(has_url.then(|| (&**own, base.point())));
         let found = with_first_facts(&chain, base, |at, keys| own.facts(at, keys)).await?;

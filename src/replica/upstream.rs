@@ -15,7 +15,7 @@ use praline_chain::{
 use serde::{Deserialize, Serialize};
 use std::{fmt, time::Duration};
 
-pub use base::with_first_facts;
+pub use base::{find_base, with_first_facts};
 #[doc(hidden)]
 pub use history::{AskProvider, HistoryProof};
 #[doc(hidden)]
@@ -108,7 +108,7 @@ pub struct ForkTarget {
     pub transaction: Option<B256>,
     /// The network's chain id. If it is set, it is not requested.
     pub network: Option<u64>,
-    /// The chain id of the fork; `None`: the network's.
+    /// The chain id of the fork; `None`: see [`find_base`].
     pub chain_id: Option<u64>,
     /// The hardfork; `None`: that of the block.
     pub hardfork: Option<praline_chain::spec::Hardfork>,
@@ -194,6 +194,12 @@ pub trait Upstream: Send + Sync + fmt::Debug + 'static {
         url: String,
         fork: Option<ForkPoint>,
     ) -> BoxFuture<'_, Result<(), UpstreamError>>;
+
+    /// Returns the chain id of a new fork of `network` in a cluster whose own id is `own`. `None`
+    /// leaves the id that [`Self::base`] gives, because the user has chosen it.
+    fn default_chain_id(&self, _own: u64, _network: u64) -> Option<u64> {
+        None
+    }
 
     /// Finds the block of a fork, without facts. Later facts come from the target's URL.
     fn base(&self, target: ForkTarget) -> BoxFuture<'_, Result<ForkBase, UpstreamError>>;

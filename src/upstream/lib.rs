@@ -367,6 +367,11 @@ fn parsed(url: &str) -> Result<UpstreamUrl, UpstreamError> {
 }
 
 impl Upstream for Client {
+    fn default_chain_id(&self, own: u64, network: u64) -> Option<u64> {
+        let chosen = self.options.choices.chain_id_for(network);
+        chosen.is_none().then_some(own)
+    }
+
     fn has_sourcify(&self) -> bool {
         self.sourcify.is_some()
     }

@@ -88,7 +88,11 @@ async fn the_flag_makes_forks_and_empty_chains_that_continue_after_a_restart() {
     let flags = ["--chains=base,old@2,31338", &networks, "--data-dir=data"];
     for round in 0..2 {
         let node = Running::start(dir.path(), 3, &flags).await;
-        for (name, id, first) in [("base", 777, HEIGHT), ("old", 777, 2), ("31338", 31_338, 0)] {
+        for (name, id, first) in [
+            ("base", 31_337_777, HEIGHT),
+            ("old", 31_337_777, 2),
+            ("31338", 31_338, 0),
+        ] {
             let path = format!("/chain/{name}");
             let mut chain = at_port(node.port + 1, &path).await;
             assert_eq!(quantity(&chain.ask("eth_chainId", json!([])).await), id);
@@ -159,7 +163,7 @@ async fn the_flag_makes_forks_and_empty_chains_that_continue_after_a_restart() {
         )
         .await;
         assert!(
-            created.stdout.ends_with("/chain/pr\nCHAIN_ID=777\n"),
+            created.stdout.ends_with("/chain/pr\nCHAIN_ID=31337777\n"),
             "{}",
             created.stderr
         );
@@ -171,7 +175,7 @@ async fn the_flag_makes_forks_and_empty_chains_that_continue_after_a_restart() {
         assert_refused(&refreshed, 1, &["there is no chain `none`"]);
         let printed = node.stop().await;
         assert!(
-            printed.contains("/chain/old    id 777, a fork of old at block 2"),
+            printed.contains("/chain/old    id 31337777, a fork of old at block 2"),
             "{printed}"
         );
     }
@@ -282,7 +286,7 @@ async fn a_chain_is_created_copied_and_deleted_at_any_node() {
                 chain["expiresAt"].is_null()
             ))
             .collect::<Vec<_>>(),
-        [("a", false), ("b", true), ("c", true)]
+        [("a", true), ("b", true), ("c", true)]
     );
 
     for existed in [true, false] {
@@ -577,7 +581,7 @@ async fn the_library_has_chains_typed() {
         listed,
         [
             (31_338, None, true),
-            (777, Some(0), true),
+            (31_337_777, Some(0), true),
             (5, Some(0), false)
         ]
     );

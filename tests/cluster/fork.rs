@@ -10,6 +10,7 @@ mod amsterdam;
 mod answers;
 mod anvil;
 mod boundary;
+mod chain_ids;
 mod chaos;
 mod clients;
 mod dead_urls;
@@ -21,6 +22,7 @@ mod outsiders;
 mod precompiles;
 mod proxy;
 mod purity;
+mod restarts;
 mod round_trips;
 mod secrets;
 mod sources;
@@ -166,7 +168,7 @@ async fn a_fork_reads_each_value_once_for_all_nodes_and_restarts() {
     let newest = json!(["latest", false]);
     let block = origin.call("eth_getBlockByNumber", newest.clone()).await;
     for node in &mut nodes {
-        assert_eq!(node.call("eth_chainId", json!([])).await, "0x309");
+        assert_eq!(node.call("eth_chainId", json!([])).await, "0x7a69");
         let seen = node.call("eth_getBlockByNumber", newest.clone()).await;
         assert_eq!(seen, block);
     }
@@ -180,8 +182,8 @@ async fn a_fork_reads_each_value_once_for_all_nodes_and_restarts() {
         proxy.requests() - before,
         start.elapsed()
     );
-    // Each contract takes one request for its code, and one for its slots.
-    assert!(proxy.requests() - before <= 2 * CONTRACTS.len());
+    // Each contract takes one request for its code and one for its slots, and the sender takes one.
+    assert!(proxy.requests() - before <= 2 * CONTRACTS.len() + 1);
     let known = proxy.requests();
     for node in &mut nodes {
         assert_eq!(node.sum().await, sum);
@@ -467,7 +469,7 @@ async fn the_facts_of_a_run_are_enough_for_the_next_one() {
     ];
     let (second, port) = program(dir.path(), "1", &flags).await;
     let mut chain = Chain::at(port).await;
-    assert_eq!(chain.call("eth_chainId", json!([])).await, "0x309");
+    assert_eq!(chain.call("eth_chainId", json!([])).await, "0x7a69");
     assert_eq!(chain.sum().await, sum);
     chain.send(write).await;
     let unread = json!(["0x00000000000000000000000000000000000000bb"]);

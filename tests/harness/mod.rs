@@ -27,7 +27,7 @@ pub(crate) use ports::free_ports;
 pub(crate) use preload::preloaded;
 pub(crate) use process::{Ended, PATIENCE, Program, assert_refused, program_under_test, run};
 pub(crate) use raw::raw_request;
-pub(crate) use running::{Running, alone, alone_with, listening, single};
+pub(crate) use running::{Running, alone, alone_with, listening, refused_start, single};
 pub(crate) use skip::{lacks_linux, skip};
 pub(crate) use small_disk::SmallDisk;
 pub(crate) use wait::{eventually, eventually_before};

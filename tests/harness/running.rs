@@ -45,6 +45,14 @@ pub(crate) async fn alone_with(through: &[String], dir: &Path, flags: &[&str]) -
     (program, node_at(port))
 }
 
+/// Returns the message of a single node that must refuse to start with these flags.
+pub(crate) async fn refused_start(dir: &Path, flags: &[&str]) -> String {
+    let flags = [&["--nodes=1", "--port=0"], flags].concat();
+    let ended = Program::start(dir, flags).ended().await;
+    assert!(!ended.status.success(), "{}", ended.stdout);
+    ended.stderr
+}
+
 /// A process, with a connection to each of its nodes.
 #[derive(Debug)]
 pub(crate) struct Running {

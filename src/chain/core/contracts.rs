@@ -18,8 +18,6 @@ impl Chain {
     pub fn network_of_code(&self, address: Address, code: &[u8]) -> Option<u64> {
         let base = &self.fork.as_ref()?.base;
         let account = self.state.network_account(address)?;
-        let network = base.network.as_ref();
-        let id = network.map_or(base.chain_id, |network| network.chain_id);
-        (account.code_hash == keccak256(code)).then_some(id)
+        (account.code_hash == keccak256(code)).then_some(base.network_chain_id())
     }
 }

@@ -116,8 +116,10 @@ class Chain {
     const args = ['--config', file, '--host', host === 'localhost' ? '127.0.0.1' : host];
     args.push(...(local.dbPath ? ['--data-dir', String(local.dbPath)] : storageFlags(flags)));
     args.push(...flags);
+    // A dump cannot keep a random mnemonic, so its chain has the default accounts.
+    const losesPhrase = !local.dbPath && flagValue(flags, ['--data-dir']) === undefined && flagValue(flags, ['--state']) !== undefined;
     // Unlike a flag, a variable conflicts with no flag that sets the accounts.
-    const env = !hasPhrase && !memory.mnemonic && isGanache(flags) ? { PRALINE_MNEMONIC_RANDOM: '12' } : {};
+    const env = !hasPhrase && !memory.mnemonic && !losesPhrase && isGanache(flags) ? { PRALINE_MNEMONIC_RANDOM: '12' } : {};
     const logger = local.logger ?? console;
     const onLine = local.quiet ? () => {} : (line) => logger.log(line);
     this.process = new NodeProcess(args, { cwd: process.cwd(), env, onLine, path: this.path, accountsFile: join(this.folder, 'accounts.json') });

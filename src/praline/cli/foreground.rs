@@ -222,6 +222,7 @@ async fn serve(
     let _announced = super::health::announce(urls.clone(), printer);
     let chain = nodes.chain();
     let fork = chain.as_ref().and_then(|chain| chain.fork().cloned());
+    let chain_id = chain.as_ref().map(|chain| chain.settings().chain_id);
     let continued = chain.filter(|_| nodes.continues);
     Banner {
         config: nodes.config(),
@@ -229,6 +230,7 @@ async fn serve(
         nodes: &nodes.rows,
         data: place,
         fork: fork.map(|fork| (fork, nodes.upstream_host())),
+        chain_id: chain_id.unwrap_or(nodes.config().chain.chain_id),
         continues_at: continued.map(|chain| chain.head().header.number),
     }
     .print(

@@ -94,7 +94,7 @@ impl Cluster {
             (Some(_), true) => return Ok(()),
             (None, true) => (
                 "--fork-offline",
-                "it needs `--fork-facts FILE`; a run without `--fork-offline` writes that file",
+                "it needs a fork's dump or `--fork-facts FILE`; a run without `--fork-offline` writes that file",
             ),
             (Some(_), false) => (
                 "--fork-facts",

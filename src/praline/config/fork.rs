@@ -43,6 +43,7 @@ pub(super) struct ForkSection {
     compute_units_per_second: Option<Number>,
     rate_limit: Option<bool>,
     requests_per_second: Option<Number<0, 1_000_000>>,
+    keep_chain_id: bool,
     keep_delegations: bool,
     cache: Option<bool>,
     cache_path: Option<PathBuf>,
@@ -184,6 +185,7 @@ impl ForkSection {
     fn choices(&self, chain: &ChainSection, is_added: bool) -> ForkChoices {
         ForkChoices {
             chain_id: number(self.own_chain_id),
+            keeps_chain_id: self.keep_chain_id,
             network_id: number(self.own_network_id),
             hardfork: self.rules,
             family: chain.network,
@@ -210,7 +212,7 @@ impl ForkSection {
         // A flag sets both keys.
         #[rustfmt::skip]
         let keys = [
-            (chain_id.is_some() && self.own_chain_id.is_none(), "`chain.chain_id` (a fork's is `fork.own_chain_id`)"),
+            (chain_id.is_some() && self.own_chain_id.is_none() && self.keep_chain_id, "`chain.chain_id` (a fork's is `fork.own_chain_id`)"),
             (network_id.is_some() && self.own_network_id.is_none(), "`chain.network_id` (a fork's is `fork.own_network_id`)"),
             (hardfork.is_some() && self.rules.is_none(), "`chain.hardfork` (a fork's is `fork.rules`)"),
             (gas_limit.is_some() && self.own_gas_limit.is_none(), "`chain.gas_limit` (a fork's is `fork.own_gas_limit`)"),

@@ -225,6 +225,11 @@ impl ClusterConfig {
             .collect()
     }
 
+    /// Returns whether the config names something from which a new chain would fork.
+    pub(crate) fn asks_for_fork(&self) -> bool {
+        !self.fork.urls.is_empty() || self.files.fork_facts.is_some()
+    }
+
     /// Returns the size of a majority.
     pub fn quorum(&self) -> usize {
         majority(self.members.len())

@@ -33,6 +33,8 @@ pub(crate) struct Config {
     pub(crate) replaced_windows: Vec<(&'static str, Option<Window>)>,
     /// Whether a stored chain keeps the real clock, although the config asks for another one.
     pub(crate) keeps_real_clock: bool,
+    /// Whether the chain takes the rules that the config does not name from its first dump.
+    pub(crate) has_dumped_rules: bool,
     /// The address of the gateway that this process serves.
     pub(crate) gateway: Option<SocketAddr>,
 }
@@ -180,6 +182,7 @@ impl From<ClusterConfig> for Config {
             written: Arc::default(),
             replaced_windows: Vec::new(),
             keeps_real_clock: false,
+            has_dumped_rules: false,
             gateway: None,
         }
     }

@@ -58,7 +58,7 @@ const OWNERS: &[(&str, Owner, &str)] = &[
     ("accounts", Owner::Log, "*"),
     ("account", Owner::Log, "*"),
     ("chains", Owner::Log, "*"),
-    ("fork", COPIED, "own_chain_id own_network_id rules own_gas_limit own_base_fee keep_delegations"),
+    ("fork", COPIED, "own_chain_id own_network_id rules own_gas_limit own_base_fee keep_chain_id keep_delegations"),
     ("fork", PRIVATE, "url url_file block transaction chain_id offline headers username password sources cache cache_path retries \
         retry_backoff_ms timeout_ms compute_units_per_second rate_limit requests_per_second"),
     ("server", COMPARED, "anonymous cheats allow_remote_admin allow_faults like call_gas_limit"),

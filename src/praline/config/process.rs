@@ -52,7 +52,7 @@ impl Default for DisplayConfig {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct FilesConfig {
-    /// A dump that is loaded if it exists, and written at the end. The two settings below take precedence.
+    /// A dump that is loaded if it exists, and written after each change. The two settings below take precedence.
     pub state: Option<PathBuf>,
     /// A dump that is loaded at the start.
     pub load_state: Option<PathBuf>,

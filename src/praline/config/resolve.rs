@@ -97,6 +97,7 @@ pub(super) fn resolve(
         written: Arc::new(written),
         replaced_windows: Vec::new(),
         keeps_real_clock: false,
+        has_dumped_rules: false,
         gateway: None,
     })
 }

@@ -230,6 +230,12 @@ fn add_defaults_of_like(table: &mut Table) {
             "chain" => {
                 value("chain", "genesis_file").is_some() && OF_GENESIS_FILE.contains(&setting.name)
             }
+            "fork"
+                if setting.name == "own_chain_id"
+                    && value("fork", "keep_chain_id") == Some(true.into()) =>
+            {
+                true
+            }
             "fork" => value("chain", setting.name.trim_start_matches("own_")).is_some(),
             // The section would add the accounts of a mnemonic to the listed ones.
             "accounts" => table.contains_key("account") && !table.contains_key("accounts"),

@@ -213,6 +213,38 @@ pub enum NodeError {
         /// The value of the config.
         asked: String,
     },
+    /// A fork's dump would show zeros for the values that it lacks.
+    #[error(
+        "the dump is of a fork of block {0}, and holds only the values that this fork has read. \
+         Add `--fork-url` to read the others, or `--fork-offline` to open it at that block alone"
+    )]
+    DumpNeedsProvider(u64),
+    /// The config describes a stored named chain differently.
+    #[error(
+        "the chain `{name}` was created with another {what} than {config} names. To continue that \
+         chain, name it as before. To start over, start without it, and run `praline chain delete \
+         {name}`"
+    )]
+    OtherNamedChain {
+        /// The chain's name.
+        name: String,
+        /// The config's name.
+        config: String,
+        /// "network", …
+        what: &'static str,
+    },
+    /// The next start would lack something that the user expects `--state` to keep.
+    #[error(
+        "the file of `--state` cannot keep {lost}, but a data directory can. Replace `--state` \
+         with `--data-dir DIR`{}",
+        moving_from(path)
+    )]
+    LostByState {
+        /// The file.
+        path: PathBuf,
+        /// What it cannot keep.
+        lost: &'static str,
+    },
     /// The chain in the directory has another number of members.
     #[error(
         "the chain in `{}` keeps the nodes that it was made with: {remedy}. {}",
@@ -313,6 +345,14 @@ fn other_ways(member_dir: &Path) -> String {
         // The stored chain is described by a key of the config, which has no directory to delete.
         _ => "For a new chain, write a new config with `praline init`".to_owned(),
     }
+}
+
+fn moving_from(dump: &Path) -> String {
+    if !dump.exists() {
+        return String::new();
+    }
+    let dump = dump.display();
+    format!(", and add `--load-state {dump}` at the first start to bring your chain along")
 }
 
 /// Names only the nodes' own directories, because `root` may hold the user's files, too.

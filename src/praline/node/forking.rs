@@ -22,7 +22,7 @@ use crate::{
 use alloy::primitives::{B256, keccak256};
 use facts_file::AnvilCache;
 use praline_chain::{
-    Chain, ForkBase, ForkRecord,
+    Chain, ForkBase, ForkRecord, RulesSource,
     command::Write,
     dump::Dump,
     facts::{FactKey, Facts},
@@ -30,7 +30,7 @@ use praline_chain::{
 use praline_replica::{
     api::{Backend, WriteError},
     load::{add_facts, complete_fork, is_taken},
-    upstream::{ForkTarget, Upstream, UpstreamError, with_first_facts},
+    upstream::{ForkTarget, Upstream, UpstreamError, find_base, with_first_facts},
 };
 use std::{borrow::Cow, collections::BTreeSet, io, iter, path::Path, sync::Arc};
 
@@ -43,6 +43,8 @@ enum Source<'a> {
     Network,
     /// The fork of a dump, whose blocks follow.
     Dumped(&'a ForkRecord),
+    /// The fork of a dump, which has no way to read the values that it lacks.
+    Unreadable(&'a ForkRecord),
     /// The fork of `--fork-facts`.
     Record(&'a ForkRecord),
     /// The block of anvil's cache.
@@ -67,8 +69,10 @@ pub(super) fn upstream(config: &ForkConfig) -> Arc<dyn Upstream> {
 
 /// Returns the digest of the flags that decide what a new chain forks. It has no URL, which may be a secret.
 pub(super) fn digest_of_flags(config: &ClusterConfig) -> B256 {
-    let has_source = !config.fork.urls.is_empty() || config.files.fork_facts.is_some();
-    keccak256(format!("{:?}", has_source.then_some(&config.fork.target)))
+    keccak256(format!(
+        "{:?}",
+        config.asks_for_fork().then_some(&config.fork.target)
+    ))
 }
 
 /// Decides what a new chain forks. With the flags of the run that wrote the dump, the dumped chain continues, even if
@@ -84,8 +88,32 @@ fn choose<'a>(
     match file {
         Some(FactsFile::Record(record)) => Source::Record(record),
         Some(FactsFile::Anvil(cache)) => Source::Anvil(cache),
-        None if config.fork.urls.is_empty() => Source::None,
-        None => Source::Network,
+        None if !config.fork.urls.is_empty() => Source::Network,
+        None => match dump.and_then(Dump::fork) {
+            Some(record) if config.fork.offline => Source::Dumped(record),
+            Some(record) => Source::Unreadable(record),
+            None => Source::None,
+        },
+    }
+}
+
+/// Refuses a fork's dump if the flags give no way to continue its fork.
+pub(super) fn check_dump(
+    config: &ClusterConfig,
+    file: Option<&FactsFile>,
+    dump: &Dump,
+) -> Result<(), NodeError> {
+    let pinned = config.fork.target.block.as_deref();
+    let pinned = pinned.and_then(|block| block.parse::<u64>().ok());
+    let is_own = dump.fork_flags() == Some(digest_of_flags(config));
+    match choose(config, file, Some(dump)) {
+        Source::Unreadable(record) => Err(NodeError::DumpNeedsProvider(record.base.header.number)),
+        Source::Dumped(record)
+            if !is_own && pinned.is_some_and(|block| block != record.base.header.number) =>
+        {
+            Err(NodeError::DumpNeedsProvider(record.base.header.number))
+        }
+        _ => Ok(()),
     }
 }
 
@@ -108,9 +136,12 @@ pub(super) async fn prepare<'a>(
     printer: &Printer,
 ) -> Result<Option<PreparedFork<'a>>, NodeError> {
     let _notice = Notice::start(printer, format!("Forking {}", host(config)));
+    if let Some(dump) = dump {
+        check_dump(config, file, dump)?;
+    }
     let source = choose(config, file, dump);
-    let record = match source {
-        Source::None => return Ok(None),
+    let mut record = match source {
+        Source::None | Source::Unreadable(_) => return Ok(None),
         Source::Network => {
             let target = target(config, dump, backend).await;
             let base = read_base(config, target, backend).await?;
@@ -120,6 +151,30 @@ pub(super) async fn prepare<'a>(
         Source::Dumped(record) | Source::Record(record) => Cow::Borrowed(record),
         Source::Anvil(cache) => Cow::Owned(record_of_anvil_cache(cache, config, backend).await?),
     };
+
+    let dumped = dump.and_then(Dump::fork).map(|record| &record.base);
+    if let Some(dumped) = dumped
+        && dumped.network.is_some()
+        && !dumped.has_network_of(&record.base)
+    {
+        return Err(NodeError::Fork {
+            host: host(config),
+            reason: format!(
+                "it is the network {}, but the dump is of a fork of the network {}",
+                record.base.network_chain_id(),
+                dumped.network_chain_id()
+            ),
+        });
+    }
+    let choices = &config.fork.options.choices;
+    let chosen = choices.chain_id_for(record.base.network_chain_id());
+    // The oldest forks would lose their network's id with their own.
+    if let Some(chain_id) = chosen.or(dumped.map(|dumped| dumped.chain_id))
+        && record.base.network.is_some()
+        && record.base.chain_id != chain_id
+    {
+        record.to_mut().base.chain_id = chain_id;
+    }
     let is_dumped = matches!(source, Source::Dumped(_));
     Ok(Some(PreparedFork { record, is_dumped }))
 }
@@ -138,8 +193,9 @@ async fn read_base(
     }
     let reading = async {
         let upstream = backend.upstream().ok_or(UpstreamError::NoUrl)?;
-        let base = upstream.base(target).await?;
-        with_first_facts(&backend.local(), base, |at, keys| upstream.facts(at, keys)).await
+        let chain = backend.local();
+        let base = find_base(&*upstream, target, &chain).await?;
+        with_first_facts(&chain, base, |at, keys| upstream.facts(at, keys)).await
     };
     let base = reading
         .await
@@ -156,7 +212,11 @@ pub(super) async fn begin(
     printer: &Printer,
 ) -> Result<(), NodeError> {
     let Some(fork) = fork else {
-        warn_without_fork(config, dump, printer);
+        if !config.fork.urls.is_empty() {
+            printer.warning(
+                "the dumped chain was reset and is not a fork, and it continues; remove the dump, or call `anvil_reset` with `forking`",
+            );
+        }
         return Ok(());
     };
     let _notice = Notice::start(printer, "Writing the fork to the log".to_owned());
@@ -169,24 +229,14 @@ pub(super) async fn begin(
     Ok(())
 }
 
-/// Warns if the flags or the dump name a fork, and the new chain is none.
-fn warn_without_fork(config: &ClusterConfig, dump: Option<&Dump>, printer: &Printer) {
-    if !config.fork.urls.is_empty() {
-        printer.warning(
-            "the dumped chain was reset and is not a fork, and it continues; remove the dump, or call `anvil_reset` with `forking`",
-        );
-    } else if let Some(record) = dump.and_then(Dump::fork) {
-        printer.warning(&format!(
-            "the dump is of a fork of block {}, and this chain is none: values that the fork had not read are zero \
-             here; add `--fork-url` to read them",
-            record.base.header.number
-        ));
-    }
-}
-
 /// Returns the fork of the flags, at the block of a fork's dump if they pin none.
 async fn target(config: &ClusterConfig, dump: Option<&Dump>, backend: &dyn Backend) -> ForkTarget {
-    let target = &config.fork.target;
+    let mut target = config.fork.target.clone();
+    if let Some(base) = dump.and_then(Dump::fork).map(|record| &record.base)
+        && (base.network.as_ref()).is_some_and(|network| network.source == RulesSource::Flag)
+    {
+        target.hardfork.get_or_insert(base.hardfork);
+    }
     let is_fixed = |block: &String| block.starts_with(|first: char| first.is_ascii_digit());
     let is_pinned = target.transaction.is_some() || target.block.as_ref().is_some_and(is_fixed);
     let at = |number: u64| ForkTarget {

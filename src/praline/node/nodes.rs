@@ -259,6 +259,9 @@ impl Nodes {
         dumps: DumpFiles,
         continues: bool,
     ) -> Result<Self, NodeError> {
+        if let Some(member) = members.first() {
+            dumps.begin_with(member.backend());
+        }
         let (sender, receiver) = mpsc::channel(WAITING_MAX);
         let (following, printing) = Following::new();
         let mut nodes = Self {
@@ -335,7 +338,7 @@ impl Nodes {
         self.requests.0.clone()
     }
 
-    /// Begins to report the cluster's state and the chain's events, and to dump at intervals.
+    /// Begins to report the cluster's state and the chain's events, and to dump its changes.
     pub(crate) fn watch(&mut self) {
         for member in &self.members {
             self.shared.watch_cluster(member);
@@ -362,10 +365,7 @@ impl Nodes {
         let (dumps, backend) = (self.dumps.clone(), member.backend().clone());
         let events = member.events();
         self.dumping = Some(tokio::spawn(async move {
-            tokio::join!(
-                dumps.dump_regularly(&backend, &printer),
-                dumps.warn_of_named_chains(&backend, events, &printer)
-            );
+            dumps.dump_changes(&backend, events, &printer).await;
         }));
     }
 

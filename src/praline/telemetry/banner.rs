@@ -67,6 +67,8 @@ pub(crate) struct Banner<'a> {
     pub data: &'a DataPlace,
     /// The fork, with the upstream host; `None`: the chain is not a fork.
     pub fork: Option<(Arc<Fork>, Option<String>)>,
+    /// The chain id in force, which a dump or a cheat may have changed.
+    pub chain_id: u64,
     /// The last block of an existing chain.
     pub continues_at: Option<u64>,
 }
@@ -232,20 +234,9 @@ impl Banner<'_> {
             }
             self.sections_for_scripts(&mut out, style);
         }
-        fields.push(("Chain ID", self.chain_id().to_string()));
+        fields.push(("Chain ID", self.chain_id.to_string()));
         if let Some((fork, host)) = &self.fork {
-            let (point, host) = (
-                fork.point(),
-                host.as_deref().unwrap_or("an upstream network"),
-            );
-            fields.push((
-                "Fork",
-                format!("of {host} at block {}, {}", point.number, point.hash),
-            ));
-        }
-        if let Some((fork, _)) = &self.fork {
-            fields.push(("Rules", chain_spec(fork)));
-            fields.extend(dev_accounts(fork));
+            fields.extend(self.fork_fields(fork, host.as_deref()));
         } else {
             fields.extend(rules_with_file(&self.config.chain, local).map(|rules| ("Rules", rules)));
         }
@@ -285,6 +276,24 @@ impl Banner<'_> {
         out
     }
 
+    fn fork_fields(&self, fork: &Fork, host: Option<&str>) -> Vec<(&'static str, String)> {
+        let mut fields = Vec::new();
+        let network = fork.base.network_chain_id();
+        if network != self.chain_id {
+            let advice = "`--fork-keep-chain-id` gives a new fork this id";
+            fields.push(("Network's ID", format!("{network}; {advice}")));
+        }
+        let host = host.unwrap_or("an upstream network");
+        let point = fork.point();
+        fields.push((
+            "Fork",
+            format!("of {host} at block {}, {}", point.number, point.hash),
+        ));
+        fields.push(("Rules", chain_spec(fork)));
+        fields.extend(dev_accounts(fork));
+        fields
+    }
+
     /// Names the projects, or says how to add one.
     fn artifacts(&self) -> Option<String> {
         if self.config.files.artifacts.is_some() {
@@ -319,7 +328,7 @@ impl Banner<'_> {
     /// Writes anvil's sections about the chain, and the addresses of the nodes.
     fn sections_for_scripts(&self, out: &mut String, style: Style) {
         let genesis = &self.config.chain.genesis;
-        let mut values = vec![("Chain ID", self.chain_id())];
+        let mut values = vec![("Chain ID", self.chain_id)];
         // A fork has the genesis block of its upstream network.
         if self.fork.is_none() {
             values.extend([
@@ -336,7 +345,7 @@ impl Banner<'_> {
                 ("Endpoint", host.clone().unwrap_or_default()),
                 ("Block number", point.number.to_string()),
                 ("Block hash", point.hash.to_string()),
-                ("Chain ID", self.chain_id().to_string()),
+                ("Chain ID", self.chain_id.to_string()),
             ];
             write_fields(out, fields, 15);
             let chosen = &self.config.fork.options.choices;
@@ -366,11 +375,6 @@ impl Banner<'_> {
             let peers = peers.unwrap_or_default();
             let _ = writeln!(out, "{name:width$}  http://{rpc}  ws://{rpc}{peers}");
         }
-    }
-
-    fn chain_id(&self) -> u64 {
-        let fork = self.fork.as_ref();
-        fork.map_or(self.config.chain.chain_id, |(fork, _)| fork.base.chain_id)
     }
 
     /// Returns a server's URL for a browser on this machine.
@@ -439,7 +443,7 @@ impl Banner<'_> {
         json!({
             "event": "started",
             "version": env!("CARGO_PKG_VERSION"),
-            "chainId": self.chain_id(),
+            "chainId": self.chain_id,
             "forkBlock": self.fork.as_ref().map(|(fork, _)| fork.point().number),
             "clusterId": self.config.cluster_id(),
             "accounts": spec.accounts.iter().map(|account| account.address).collect::<Vec<_>>(),

@@ -88,6 +88,7 @@ fn print_banner(format: Format) -> (String, String) {
         nodes: &rows,
         data: &DataPlace::Memory,
         fork: None,
+        chain_id: config.chain.chain_id,
         continues_at: None,
     }
     .print(config.chain.local(), None, &[], &printer);
@@ -142,6 +143,7 @@ fn the_banner_has_accounts_keys_and_the_next_steps() {
         nodes: &rows,
         data: &DataPlace::Memory,
         fork: None,
+        chain_id: config.chain.chain_id,
         continues_at: None,
     };
     let text = banner.text(config.chain.local(), Style::default());
@@ -467,6 +469,7 @@ fn the_banner_shows_the_directory_and_whether_the_chain_is_new() {
             nodes: &rows,
             data: &data,
             fork: None,
+            chain_id: config.chain.chain_id,
             continues_at,
         };
         let text = banner.text(config.chain.local(), Style::default());

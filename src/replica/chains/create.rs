@@ -65,6 +65,9 @@ impl Chains {
             // It counts as a use.
             return self.open(&new.name).await.map(drop);
         }
+        if let Some(reason) = &self.settings().refusal {
+            return Err(ChainError::Refused(reason.clone()));
+        }
         if new.copied.is_none() {
             self.check_network(&new.recipe).await?;
         }
@@ -163,7 +166,7 @@ impl Chains {
     }
 
     /// Gives an existing chain its own time without use after which it ends.
-    async fn set_ttl(&self, name: &str, ttl_ms: u64) -> Result<(), ChainError> {
+    pub async fn set_ttl(&self, name: &str, ttl_ms: u64) -> Result<(), ChainError> {
         if ttl_ms > 0 && self.settings().configured.contains_key(name) {
             return Err(ChainError::Refused(format!(
                 "the chain `{name}` is in the config, so it never expires; leave out `ttl`"

@@ -13,6 +13,9 @@ use std::{sync::Arc, time::Duration};
 /// What the errors of an upstream client recommend for a URL that fails.
 const MAIN_REMEDY: &str = "`--fork-url`, `anvil_setRpcUrl`";
 
+/// The greatest chain id that wallets accept.
+const WALLET_CHAIN_ID_MAX: u64 = 4_503_599_627_370_476;
+
 /// A named network, with a chain's own choices for its forks.
 #[derive(Debug)]
 pub(super) struct Network {
@@ -103,6 +106,19 @@ impl Upstream for Network {
         _fork: Option<ForkPoint>,
     ) -> BoxFuture<'_, Result<(), UpstreamError>> {
         ready(Err(UpstreamError::NoUrl)).boxed()
+    }
+
+    fn default_chain_id(&self, own: u64, network: u64) -> Option<u64> {
+        if self.recipe.chain_id.is_some() {
+            return None;
+        }
+        let own = self.inner.default_chain_id(own, network)?;
+        let joined = format!("{own}{network}").parse().ok();
+        Some(
+            joined
+                .filter(|id| *id <= WALLET_CHAIN_ID_MAX)
+                .unwrap_or(own),
+        )
     }
 
     fn base(&self, target: ForkTarget) -> BoxFuture<'_, Result<ForkBase, UpstreamError>> {

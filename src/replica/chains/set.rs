@@ -566,6 +566,7 @@ impl ChainSet {
         let chain = self.wake(main, (number, need), environment).await.ok()?;
         if request.is_empty() {
             chain.marks.is_used.store(true, Relaxed);
+            self.ledger.touch(number);
             return None;
         }
         let replica = chain.replica().ok()?;

@@ -32,6 +32,8 @@ pub(super) const UNPUBLISHED_TTL_MS: u64 = 600_000;
 const PERIOD_MS_MIN: u64 = 100;
 /// The time after which an idle chain that was not stored yet is looked at again.
 const SLEEP_RETRY_MS: u64 = 1_000;
+/// How exactly the log records the last use of a chain that never expires.
+const USE_RECORD_MS: u64 = 3_600_000;
 /// The time limit of a report to another member.
 const REPORT_LIMIT: Duration = Duration::from_secs(10);
 
@@ -59,6 +61,26 @@ impl Chains {
                 .await,
             );
         }
+    }
+
+    /// Returns the names of the on-demand chains, beginning with the one that has been idle longest.
+    pub fn idle_longest(&self) -> Vec<String> {
+        let main = self.main.local();
+        let settings = self.settings();
+        let mut chains: Vec<_> = main.catalogue().iter().collect();
+        chains.retain(|(_, listing)| {
+            listing.is_published && !settings.configured.contains_key(&listing.name)
+        });
+        // The ledger orders the uses since this member's start, and the log has the earlier ones.
+        chains.sort_by_cached_key(|(number, listing)| {
+            let account = self.set.ledger.get(*number).unwrap_or_default();
+            let logged_ms = listing
+                .expires_at_ms
+                .saturating_sub(after_use(0, listing.ttl_ms));
+            (account.used_at, logged_ms)
+        });
+        let listings = chains.into_iter().map(|(_, listing)| listing);
+        listings.map(|listing| listing.name.clone()).collect()
     }
 
     /// Sets a chain's `ttl`, which counts from now.
@@ -275,6 +297,12 @@ impl Upkeep {
         let (mut renewed, mut reprieved, mut ended, mut pauses) = (Vec::new(), 0, None, Vec::new());
         for (number, listing) in main.catalogue().iter() {
             let Some(ttl_ms) = chains.ttl_ms(listing) else {
+                let now_ms = environment.now_ms();
+                if used.contains(&number)
+                    && now_ms > listing.expires_at_ms.saturating_add(USE_RECORD_MS)
+                {
+                    renewed.push((number, now_ms));
+                }
                 continue;
             };
             match watch.fate(listing.expires_at_ms, ttl_ms, used.contains(&number)) {

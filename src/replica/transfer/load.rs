@@ -74,8 +74,12 @@ pub async fn load_dump(backend: &dyn Backend, dump: &Dump) -> Result<(), LoadErr
     };
     // A damaged dump must not replace the chain.
     block_in_place(|| prepare(dump))?;
+    let mut base = record.base.clone();
+    if let (Some(present), Some(_)) = (chain.fork(), &base.network) {
+        base.chain_id = present.base.chain_id;
+    }
     let fork = Write::Fork {
-        base: Arc::new(record.base.clone()),
+        base: Arc::new(base),
         only_new: false,
     };
     backend.write(fork).await?;

@@ -42,6 +42,9 @@ pub(super) const METHODS: &[Method] = methods![
 const CHAIN_ID_MAX: u64 = (1 << 53) - 1;
 /// The longest time between blocks, as in the config.
 const BLOCK_SECONDS_MAX: f64 = 86_400.0;
+/// The limits that unused chains take up, as their refusals name them.
+const BUDGETS: [&str; 2] = ["`cluster.chains_max`", "`cluster.chains_disk_bytes_max`"];
+const IDLE_CHAINS_SHOWN: usize = 5;
 /// The methods of a chain's URL that show or change what all chains share.
 const OF_CLUSTER: [&str; 5] = [
     "cluster_publish",
@@ -58,6 +61,25 @@ impl From<ChainError> for RpcError {
             _ => Self::server(error.to_string()),
         }
     }
+}
+
+/// Adds to the refusal by a budget which chains the caller could delete. The leader does not know
+/// which names the caller's token may see.
+pub(super) fn naming_idle_chains(error: RpcError, context: &Context, caller: &Caller) -> RpcError {
+    let is_of_budget = BUDGETS.iter().any(|key| error.message().contains(key));
+    let (true, Ok(chains)) = (is_of_budget, of(context)) else {
+        return error;
+    };
+    let mut names = chains.idle_longest();
+    names.retain(|name| caller.check_chain(Some(name)).is_ok());
+    names.truncate(IDLE_CHAINS_SHOWN);
+    if names.is_empty() {
+        return error;
+    }
+    error.noting(&format!(
+        "these chains have been idle longest, and `praline chain delete` removes them: {}",
+        names.join(", ")
+    ))
 }
 
 /// Refuses a method that a token for some chains does not reach at this URL. The `chain_` methods check their names.

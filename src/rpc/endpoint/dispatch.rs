@@ -11,7 +11,7 @@ use crate::{
         caller::{Caller, Doubt},
     },
     methods::{
-        self,
+        self, forked,
         table::{Concurrency, Method},
     },
     protocol::{
@@ -215,8 +215,7 @@ impl Endpoint {
             context.recognize_earlier_client(name, request.params.unwrap_or_default(), error);
         }
         let explanation = result.as_ref().err().and_then(RpcError::explanation);
-        let result =
-            result.map_err(|error| adapters::styled_error(&context.node, error).without_tokens());
+        let result = result.map_err(|error| self.with_advice(error, caller));
         #[cfg(feature = "server")]
         if let Some(metrics) = &context.node.metrics {
             let took = context.node.host.uptime().saturating_sub(begun);
@@ -250,6 +249,16 @@ impl Endpoint {
             Some(result) => ResponsePayload::from(Ok(result.into_bytes())),
             None => self.refusal(RpcError::method_not_found(&name)),
         }
+    }
+
+    /// Words an error in the node's style, and adds a remedy that only this node knows.
+    fn with_advice(&self, error: RpcError, caller: &Caller) -> RpcError {
+        let is_signed_for_network = forked::is_signed_for_network(&error, &self.context);
+        let error = adapters::styled_error(&self.context.node, error).without_tokens();
+        if is_signed_for_network {
+            return error.noting(forked::KEEP_CHAIN_ID);
+        }
+        chains::naming_idle_chains(error, &self.context, caller)
     }
 
     /// Explains an outage of a node that is cut off, and decides who may repeat the call's request.

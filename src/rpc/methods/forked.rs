@@ -22,6 +22,7 @@ mod traces;
 use super::table::{Concurrency, Method, Reach};
 use crate::{
     context::{
+        Context,
         access::Access,
         call::{Call, RpcResult},
     },
@@ -33,11 +34,29 @@ use crate::{
 };
 use alloy::{eips::BlockNumberOrTag, primitives::B256};
 use network::{fork_of, hex, is_before, is_up_to, text, values};
+use praline_chain::{Rejection, transaction::fill};
 use praline_replica::upstream::UpstreamError;
 use serde_json::{Value, json};
 use std::sync::Arc;
 
 pub(crate) use network::{pass, with_facts};
+
+/// The advice for a transaction that names the chain id of a fork's network.
+pub(crate) const KEEP_CHAIN_ID: &str = "this fork has a chain id of its own; to give a new fork its network's id, start Praline with \
+     `--fork-keep-chain-id`";
+
+/// Returns whether a request was refused because it names the chain id of the fork's network.
+pub(crate) fn is_signed_for_network(error: &RpcError, context: &Context) -> bool {
+    let chain = context.backend.local();
+    let Some(network) = chain.fork().map(|fork| fork.base.network_chain_id()) else {
+        return false;
+    };
+    match error.rejection() {
+        Some(Rejection::WrongChainId { got, .. }) => *got == network,
+        Some(other) => *other == fill::other_chain_id(network, chain.settings().chain_id),
+        None => false,
+    }
+}
 
 fn changes_nothing(method: &Method) -> bool {
     matches!(method.access, Access::Read | Access::Sign) && method.concurrency == Concurrency::Reads

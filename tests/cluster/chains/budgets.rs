@@ -341,3 +341,41 @@ async fn a_chain_that_is_watched_at_a_follower_keeps_mining_while_others_fill_th
     let before = listed_height().await;
     assert!(eventually(async || listed_height().await > before + 5).await);
 }
+
+#[tokio::test]
+async fn no_chain_expires_by_default_and_a_full_cluster_names_the_idle_ones() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut node = with_config(dir.path(), 1, "[cluster]\nchains_max = 3").await;
+    for name in ["pr-1", "team", "pr-2"] {
+        node.ask("chain_create", json!([{"name": name}])).await;
+    }
+    let listed = node.ask("chain_list", json!([])).await;
+    assert!(
+        listed
+            .as_array()
+            .unwrap()
+            .iter()
+            .all(|chain| chain["expiresAt"].is_null())
+    );
+    for name in ["team", "pr-2", "pr-1"] {
+        let mut chain = at(
+            ([127, 0, 0, 1], node.port).into(),
+            &format!("/chain/{name}"),
+        )
+        .await;
+        chain.ask("evm_mine", json!([])).await;
+    }
+
+    let token = json!([{"name": "ci", "role": "cheat", "only": ["pr-*"]}]);
+    let token = node.ask("cluster_createToken", token).await;
+    let limited = format!("/t/{}", token["token"].as_str().unwrap());
+    for (path, names) in [("/", ": team, pr-2, pr-1"), (&*limited, ": pr-2, pr-1")] {
+        let mut main = at(([127, 0, 0, 1], node.port).into(), path).await;
+        let error = main.call("chain_create", json!([{"name": "pr-3"}])).await;
+        let message = error.unwrap_err().to_string();
+        assert!(
+            message.contains("idle longest") && message.contains(names),
+            "{message}"
+        );
+    }
+}

@@ -251,9 +251,9 @@ async fn a_write_that_meets_a_deletion_says_so() {
 }
 
 #[tokio::test]
-async fn the_terminal_names_chains_that_a_dump_lacks_and_repeats_no_copied_transaction() {
+async fn the_terminal_repeats_no_copied_transaction() {
     let dir = tempfile::tempdir().unwrap();
-    let mut node = Running::start(dir.path(), 1, &["--state=main.json", "--chains=9"]).await;
+    let mut node = Running::start(dir.path(), 1, &[]).await;
     deploy(&mut node.nodes[0]).await;
     let block = node
         .ask("eth_getBlockByNumber", json!(["0x1", false]))
@@ -262,12 +262,7 @@ async fn the_terminal_names_chains_that_a_dump_lacks_and_repeats_no_copied_trans
         .await;
     let own = deploy(&mut at_port(node.port, "/chain/copy").await).await;
     let copied = block["transactions"][0].as_str().unwrap();
-    for text in [
-        "`9` will not be saved",
-        "`copy` will not be saved",
-        copied,
-        own.as_str().unwrap(),
-    ] {
+    for text in [copied, own.as_str().unwrap()] {
         assert!(
             eventually(async || node.program.printed().to_lowercase().contains(text)).await,
             "{text}"

@@ -91,7 +91,7 @@ async fn a_genesis_file_brings_whole_accounts_to_each_fork() {
     // The file omits this dev account, which is delegated on the network.
     let dev = account(&mut fork.nodes[1], DEV[1]).await;
     assert_eq!(dev, (DEV_BALANCE, 0, "0x".to_owned(), [0; 3]));
-    assert_eq!(fork.ask("eth_chainId", json!([])).await, "0x309");
+    assert_eq!(fork.ask("eth_chainId", json!([])).await, "0x22b");
     assert_eq!(
         quantity(&head(&mut fork.nodes[0]).await["number"]),
         HEIGHT.into()

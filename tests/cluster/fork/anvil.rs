@@ -22,6 +22,7 @@ async fn anvil_has_the_same_results_on_the_same_fork() {
     };
     let own = [
         "--ephemeral",
+        "--fork-keep-chain-id",
         "--fork-url",
         &url,
         "--fork-block-number",
@@ -90,7 +91,7 @@ async fn what_anvil_has_read_is_enough_without_the_network() {
     stop(network).await;
     let (second, port) = program(dir.path(), "1", &proxy_free).await;
     let mut chain = Chain::at(port).await;
-    assert_eq!(chain.call("eth_chainId", json!([])).await, "0x309");
+    assert_eq!(chain.call("eth_chainId", json!([])).await, "0x7a69");
     assert_eq!(chain.call("eth_blockNumber", json!([])).await, "0x4");
     assert_eq!(chain.sum().await, sum);
     chain.send(json!({"from": FIRST, "to": CONTRACTS[0]})).await;
@@ -173,7 +174,7 @@ async fn a_name_from_foundrys_config_is_forked() {
         ];
         let (_forked, port) = listening(&[], &inner, 1, &flags, &variables).await;
         let mut chain = Chain::at(port).await;
-        assert_eq!(chain.call("eth_chainId", json!([])).await, "0x309");
+        assert_eq!(chain.call("eth_chainId", json!([])).await, "0x7a69");
         assert_eq!(chain.call("eth_blockNumber", json!([])).await, block);
     }
     for (name, words) in [

@@ -128,7 +128,8 @@ async fn requests_are_made_as_the_flags_say() {
         assert_eq!(seen[0].headers[name], value);
     }
     let mut chain = Chain::at(port).await;
-    assert_eq!(chain.call("eth_chainId", json!([])).await, "0x5");
+    let metadata = chain.call("hardhat_metadata", json!([])).await;
+    assert_eq!(metadata["forkedNetwork"]["chainId"], 5);
     drop(chain);
     stop(forked).await;
     // One retry, and a short timeout.

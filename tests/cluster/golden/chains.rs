@@ -191,3 +191,38 @@ async fn chains_and_their_tokens_wait_until_each_member_is_upgraded() {
         }
     }
 }
+
+/// Returns the names of the chains that will expire.
+async fn expiring(node: &mut Running) -> Vec<Value> {
+    let listed = node.ask("chain_list", json!([])).await;
+    let chains = listed.as_array().unwrap().iter();
+    let expiring = chains.filter(|chain| !chain["expiresAt"].is_null());
+    expiring.map(|chain| chain["name"].clone()).collect()
+}
+
+#[tokio::test]
+async fn an_upgraded_chain_that_has_only_the_earlier_default_no_longer_expires() {
+    let Some(old) = super::old_programs().pop() else {
+        return;
+    };
+    let dir = tempfile::tempdir().unwrap();
+    let flags = ["--data-dir=data"];
+    let mut node = Running::start_through(&old, dir.path(), 1, &flags).await;
+    node.ask("chain_create", json!([{"name": "usual"}])).await;
+    node.ask("chain_create", json!([{"name": "own", "ttl": 604_800}]))
+        .await;
+    assert_eq!(expiring(&mut node).await, ["own", "usual"]);
+    node.stop().await;
+
+    let mut node = Running::start(dir.path(), 1, &flags).await;
+    assert!(crate::harness::eventually(async || expiring(&mut node).await == ["own"]).await);
+    node.stop().await;
+
+    // Format 5 stored the default as a chain's own `ttl`.
+    let path = dir.path().join("data/node1/cluster.json");
+    let mut identity: Value = serde_json::from_slice(&fs::read(&path).unwrap()).unwrap();
+    identity["format"] = 5.into();
+    fs::write(path, identity.to_string()).unwrap();
+    let mut node = Running::start(dir.path(), 1, &flags).await;
+    assert!(crate::harness::eventually(async || expiring(&mut node).await.is_empty()).await);
+}

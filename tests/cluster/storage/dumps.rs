@@ -278,9 +278,9 @@ async fn a_state_file_that_is_a_mount_point_is_overwritten() {
         crate::harness::skip("no rights to mount a file here");
         return;
     }
-    let args = "--nodes 1 --ephemeral --port 0 --state chain.json --state-interval 1";
+    let args = "--nodes 1 --ephemeral --port 0 --state chain.json --block-time 1";
     let program = Program::start_through(&through, dir.path(), args.split(' '), &[]);
-    // The dump at the end replaces one that was written at an interval.
+    // The dump at the end replaces one that was written after a block.
     let is_dumped = eventually(async || fs::read_to_string(&file).unwrap().contains("historical"));
     assert!(is_dumped.await, "{}", program.printed());
     let stdout = stop(program).await;

@@ -12,5 +12,6 @@ mod restores;
 mod reverts;
 mod snapshots;
 mod starts;
+mod state_file;
 mod syncs;
 mod transfer;

@@ -154,10 +154,10 @@ async fn one_url_forks_a_cluster_that_has_mined_at_intervals() {
     cluster.nodes[2].kill().await;
     while cluster.nodes[0].head().await["number"] == "0x0" {}
     cluster.nodes[2].launch_with(&["--fork-url", &network.url]);
-    cluster.nodes[2].until_listening().await;
     // The directory of this member has a chain by now, which a flag does not replace.
-    assert_eq!(cluster.nodes[2].balance(FUNDED).await, 0);
-    cluster.nodes[2].kill().await;
+    let refusal = cluster.nodes[2].ended().await.stderr;
+    assert!(refusal.contains("was made with no fork"), "{refusal}");
+    assert_eq!(cluster.nodes[0].balance(FUNDED).await, 0);
     fs::remove_dir_all(cluster.data(2)).unwrap();
     cluster.nodes[2].launch_with(&["--fork-url", &network.url]);
     cluster.nodes[2].until_listening().await;

@@ -172,6 +172,19 @@ impl ForkBase {
         Origin::read(self).details.is_some()
     }
 
+    /// Returns the chain id of the upstream network. The oldest forks have recorded only their own.
+    pub fn network_chain_id(&self) -> u64 {
+        let network = self.network.as_ref();
+        network.map_or(self.chain_id, |network| network.chain_id)
+    }
+
+    /// Returns whether another fork is of the same network, as far as the two have recorded that.
+    pub fn has_network_of(&self, other: &Self) -> bool {
+        let is_recorded = self.network.is_some() && other.network.is_some();
+        self.network_chain_id() == other.network_chain_id()
+            || (!is_recorded && self.chain_id == other.chain_id)
+    }
+
     /// Returns the kind of network.
     pub fn family(&self) -> Family {
         self.network

@@ -65,6 +65,7 @@ use std::{
 };
 
 pub use facts::{FACTS_FORMAT, FactsFile};
+pub use warnings::DumpedRules;
 pub use write::{Options, write, write_buffered, write_with};
 
 /// The number of the format that this version writes.
@@ -377,7 +378,7 @@ impl Dump {
                 && !extension.marks.local_storage.contains(address)
                 && chain.state().has_lost_storage(*address)
         };
-        own.base.chain_id == other.base.chain_id
+        own.base.has_network_of(&other.base)
             && (own.base.hash != other.base.hash || self.accounts.iter().any(is_destroyed))
     }
 }

@@ -1,9 +1,14 @@
 //! Finds what a user must know about a load: other rules, blocks that are left out, and missing traces.
 
 use super::{Dump, blocks::Canonical};
-use crate::{Chain, block::EmptyRange, l2::Family};
+use crate::{
+    Chain,
+    block::EmptyRange,
+    l2::{Family, FamilyName},
+    spec::Hardfork,
+};
 use alloy::consensus::Header;
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, str::FromStr};
 
 /// The rules that decide the result of a transaction, by the names of their flags.
 pub(super) type Rules = BTreeMap<String, String>;
@@ -28,7 +33,34 @@ pub(super) fn rules(chain: &Chain, header: &Header) -> Rules {
     named.map(|(flag, value)| (flag.to_owned(), value)).into()
 }
 
+/// The rules that a dump records. One of anvil records none.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct DumpedRules {
+    /// The chain id.
+    pub chain_id: Option<u64>,
+    /// The hardfork of the newest block.
+    pub hardfork: Option<Hardfork>,
+    /// The kind of network.
+    pub family: Option<Family>,
+    /// The limit on the size of a contract, if it was not the hardfork's.
+    pub code_size: Option<usize>,
+}
+
 impl Dump {
+    /// Returns the rules of the dumped chain.
+    pub fn rules(&self) -> DumpedRules {
+        DumpedRules {
+            chain_id: self.rule("chain-id"),
+            hardfork: self.rule("hardfork"),
+            family: self.rule::<FamilyName>("network").map(Family::from),
+            code_size: self.rule("code-size-limit"),
+        }
+    }
+
+    fn rule<T: FromStr>(&self, flag: &str) -> Option<T> {
+        self.praline.as_ref()?.rules.get(flag)?.parse().ok()
+    }
+
     /// Returns the warnings about a load into this chain.
     pub fn warnings(&self, chain: &Chain) -> Vec<String> {
         let blocks = self.blocks_for(chain);

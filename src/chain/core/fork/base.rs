@@ -34,8 +34,10 @@ const ARBITRUM_INTERNAL_TYPE: u8 = 0x6a;
 /// The settings of a fork; `None`: the network's.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ForkChoices {
-    /// The chain id.
+    /// The chain id. Without one, the caller replaces the network's unless it is to be kept.
     pub chain_id: Option<u64>,
+    /// Whether a fork without a named chain id has its network's.
+    pub keeps_chain_id: bool,
     /// The result of `net_version`.
     pub network_id: Option<u64>,
     /// The hardfork.
@@ -53,6 +55,11 @@ pub struct ForkChoices {
 }
 
 impl ForkChoices {
+    /// Returns the chain id that the user has chosen for a fork of a network, if any.
+    pub fn chain_id_for(&self, network: u64) -> Option<u64> {
+        self.chain_id.or(self.keeps_chain_id.then_some(network))
+    }
+
     /// Returns a warning about the settings that `base` lacks, because it comes from a file or an earlier start.
     pub fn unmet_by(&self, base: &ForkBase) -> Option<String> {
         fn differs<T: Copy + PartialEq>(chosen: Option<T>, own: Option<T>) -> bool {
@@ -63,6 +70,7 @@ impl ForkChoices {
         #[rustfmt::skip]
         let flags = [
             (differs(self.chain_id, Some(base.chain_id)), "`--chain-id`"),
+            (self.chain_id.is_none() && differs(self.chain_id_for(base.network_chain_id()), Some(base.chain_id)), "`--fork-keep-chain-id`"),
             (differs(self.network_id, network.and_then(|network| network.network_id)), "`--network-id`"),
             (differs(self.hardfork, Some(base.hardfork)), "`--hardfork`"),
             (differs(self.family.map(|name| kind(name.into())), Some(kind(base.family()))), "`--network`"),

@@ -97,7 +97,7 @@ pub struct Listing {
     pub timestamp: u64,
     /// The time without use after which it is deleted, milliseconds; 0: never.
     pub ttl_ms: u64,
-    /// The time at which that is due, Unix milliseconds.
+    /// The time at which that is due, or else about that of its last use, Unix milliseconds.
     pub expires_at_ms: u64,
 }
 

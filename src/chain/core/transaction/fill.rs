@@ -42,6 +42,13 @@ pub fn suggested_tip(configured: u128, min_gas_price: u128, base_fee: u64) -> u1
     configured.max(min_gas_price.saturating_sub(base_fee.into()))
 }
 
+/// Returns geth's refusal of a request that names another chain.
+pub fn other_chain_id(have: u64, want: u64) -> Rejection {
+    Rejection::InvalidTransaction(format!(
+        "chainId does not match node's (have={have}, want={want})"
+    ))
+}
+
 /// Rejects a request that contradicts itself or is meant for another chain. Calls (`eth_call`) are checked, too.
 pub fn check(request: &TransactionRequest, chain_id: u64) -> Result<(), Rejection> {
     let refuse = |reason: String| Err(Rejection::InvalidTransaction(reason));
@@ -70,9 +77,7 @@ pub fn check(request: &TransactionRequest, chain_id: u64) -> Result<(), Rejectio
     if let Some(have) = request.chain_id
         && have != chain_id
     {
-        return refuse(format!(
-            "chainId does not match node's (have={have}, want={chain_id})"
-        ));
+        return Err(other_chain_id(have, chain_id));
     }
     if let Some(tx_type) = request.transaction_type
         && tx_type > 4

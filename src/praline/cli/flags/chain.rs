@@ -36,7 +36,7 @@ pub(in crate::cli) struct CreateFlags {
     /// Chain to copy: main, or the name of a chain. To copy a branch, append /branch/BRANCH
     #[arg(long, value_name = "CHAIN", conflicts_with_all = ["fork", "hardfork"])]
     pub(in crate::cli) from: Option<String>,
-    /// Chain id [default: the id of the forked or copied chain, else NAME if it is a number, else the main chain's id]
+    /// Chain id [default: the copied chain's id, else NAME if it is a number, else the main chain's id, which for a fork is followed by its network's]
     #[arg(long, value_name = "ID")]
     pub(in crate::cli) chain_id: Option<u64>,
     /// Hardfork [default: the hardfork of the forked network, or of the main chain]
@@ -45,7 +45,7 @@ pub(in crate::cli) struct CreateFlags {
     /// Seconds between blocks [default: a block for each transaction]
     #[arg(long, value_name = "SECONDS")]
     pub(in crate::cli) block_time: Option<f64>,
-    /// Delete the chain after this long without clients, such as 2d, 12h or 600 (seconds). Pass 0 to keep it forever. This also updates an existing chain [default: a week, or the cluster's `chain_ttl_seconds`]
+    /// Delete the chain after this long without clients, such as 2d, 12h or 600 (seconds). Pass 0 to keep it forever. This also updates an existing chain [default: never, or the cluster's `chain_ttl_seconds`]
     #[arg(long, value_name = "DURATION", value_parser = seconds)]
     pub(in crate::cli) ttl: Option<u64>,
     /// Print ETH_RPC_URL=… and CHAIN_ID=…, for the environment of a CI job

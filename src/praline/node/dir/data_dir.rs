@@ -8,6 +8,7 @@
 //!                       of the directory's member: a copy of another member's directory has that member's votes
 //!     rules.json        the initial chain spec, without keys
 //!     settings.json     the settings of the last start (see `start::settings`)
+//!     first-start.json  the fork that the first start has named (see `start::fork_flags`)
 //!     protocols.json    the versions of the other members, once one of them has been older
 //!     .gitignore        excludes the directory from repositories
 //!     restoring         exists until a backup is restored completely (see `restore`)
@@ -24,6 +25,7 @@ pub use super::root::{DataRoot, TemporaryRoot};
 
 use super::{
     atomic::{self, Access},
+    first_start::FIRST_START_FILE,
     mnemonic::MNEMONIC_FILE,
     protocols::{self, PROTOCOLS_FILE},
     survey::{Content, DirSurvey},
@@ -90,7 +92,7 @@ impl DataLocation {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Identity {
-    format: u32,
+    pub(crate) format: u32,
     /// `None` before the member belongs to a cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster_id: Option<ClusterId>,
@@ -336,6 +338,7 @@ impl NodeDir {
         let chain = praline_chain::disk::FILE_NAME;
         for name in [
             chain,
+            FIRST_START_FILE,
             MNEMONIC_FILE,
             PROTOCOLS_FILE,
             SETTINGS_FILE,

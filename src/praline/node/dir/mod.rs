@@ -2,6 +2,7 @@
 
 pub(crate) mod atomic;
 pub mod data_dir;
+pub(crate) mod first_start;
 mod foreign;
 pub(crate) mod generated;
 pub(crate) mod identity;

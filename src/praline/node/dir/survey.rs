@@ -1,6 +1,7 @@
 //! Reads the metadata in a member's directory, once for each start. [`super::data_dir`] lists the files.
 
 use super::data_dir::{Identity, NodeDir, RESTORED, RESTORING_FILE, RULES_FILE, SETTINGS_FILE};
+use super::first_start::FirstStart;
 use crate::{config::ClusterConfig, node::NodeError};
 use alloy::primitives::Address;
 use praline_chain::{
@@ -28,6 +29,8 @@ pub(crate) struct DirSurvey {
     pub(crate) spec: Option<String>,
     /// `settings.json`.
     pub(crate) settings: Option<StoredSettings>,
+    /// `first-start.json`.
+    pub(crate) first_start: Option<FirstStart>,
 }
 
 /// The kind of data in a directory.
@@ -78,6 +81,7 @@ impl DirSurvey {
             identity: Identity::read(path)?,
             spec: fs::read_to_string(path.join(RULES_FILE)).ok(),
             settings: settings.and_then(|bytes| serde_json::from_slice(&bytes).ok()),
+            first_start: FirstStart::read(path),
         })
     }
 

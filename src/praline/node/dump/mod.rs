@@ -1,6 +1,7 @@
-//! Names the dump files and their errors. `load` reads a dump at the start, and `write` writes one at the end and at
-//! intervals.
+//! Names the dump files and their errors. `load` reads a dump at the start, `write` writes one, and
+//! `changes` decides when.
 
+mod changes;
 pub(crate) mod last;
 mod load;
 mod saved;
@@ -22,7 +23,7 @@ use praline_replica::{
 use std::{
     io,
     path::{Path, PathBuf},
-    sync::Arc,
+    sync::{Arc, atomic::AtomicU64},
     time::Duration,
 };
 use tokio::sync::Mutex;
@@ -45,6 +46,10 @@ pub struct DumpFiles {
     pub historical_states: bool,
     /// The file for a fork's facts.
     pub fork_facts: Option<PathBuf>,
+    /// Whether the file is that of `--state`, which follows every change.
+    keeps_chain: bool,
+    /// The version of the chain that needs no further dump.
+    dumped_version: Arc<AtomicU64>,
     /// The digest of this run's fork flags.
     fork_flags: Option<B256>,
     /// The block that those flags name.
@@ -130,6 +135,8 @@ impl From<&FilesConfig> for DumpFiles {
             interval: seconds.map(|seconds| Duration::from_secs(seconds.get())),
             historical_states: files.preserve_historical_states,
             fork_facts: files.fork_facts.clone(),
+            keeps_chain: both.is_some(),
+            dumped_version: Arc::default(),
             fork_flags: None,
             pinned_block: None,
             last: Arc::default(),

@@ -1,4 +1,4 @@
-//! Writes dumps and a fork's facts, at intervals and at the end.
+//! Writes dumps and a fork's facts.
 //!
 //! *Invariants.* A file is replaced by a complete dump or not at all (see `new_file`). One dump is written at a time.
 
@@ -20,11 +20,10 @@ use praline_chain::{
     Chain,
     archive::Archive,
     cancel::NEVER_CANCELLED,
-    catalogue::Catalogue,
     dump::{self, DumpError},
     view::View,
 };
-use praline_replica::api::{Backend, ChainEvent};
+use praline_replica::api::Backend;
 use praline_types::task::block_in_place;
 use std::{
     fs::{self, File},
@@ -32,10 +31,7 @@ use std::{
     path::Path,
     sync::Arc,
 };
-use tokio::sync::{
-    OwnedMutexGuard,
-    broadcast::{Receiver, error::RecvError},
-};
+use tokio::sync::OwnedMutexGuard;
 
 /// A snapshot of a member's chain, with its blocks. It outlives the member.
 #[derive(Clone, Debug)]
@@ -49,6 +45,15 @@ impl Dumped {
         Self {
             chain: backend.local(),
             archive: Arc::clone(backend.archive()),
+        }
+    }
+
+    /// Returns a copy that neither a revert nor pruning can disturb, if the store allows one.
+    pub(super) fn pinned(self) -> Self {
+        let pinned = block_in_place(|| self.archive.pinned());
+        Self {
+            archive: pinned.map_or(self.archive, Arc::new),
+            chain: self.chain,
         }
     }
 }
@@ -67,33 +72,6 @@ impl DumpFiles {
             return Ok(());
         };
         check_target(&path).map_err(|source| DumpFileError::Place { path, source })
-    }
-
-    /// Warns of each named chain as soon as it exists, because a dump has only the main chain.
-    pub(in crate::node) async fn warn_of_named_chains(
-        &self,
-        backend: &dyn Backend,
-        mut events: Receiver<ChainEvent>,
-        printer: &Printer,
-    ) {
-        let Some(path) = &self.dump else { return };
-        let mut known = Arc::default();
-        loop {
-            let before: Arc<Catalogue> =
-                std::mem::replace(&mut known, Arc::clone(backend.local().catalogue()));
-            for (number, listing) in known.iter().take_while(|_| !Arc::ptr_eq(&before, &known)) {
-                if listing.is_published && before.get(number).is_none_or(|old| !old.is_published) {
-                    printer.warning(&format!(
-                        "the chain `{}` will not be saved in `{}`, which holds only the main chain; `--data-dir` and `praline backup` keep all chains",
-                        listing.name,
-                        path.display()
-                    ));
-                }
-            }
-            if let Err(RecvError::Closed) = events.recv().await {
-                return;
-            }
-        }
     }
 
     /// Returns whether the end of the run writes a file.
@@ -224,22 +202,6 @@ impl DumpFiles {
         written
             .map_err(|_| DumpFileError::Panicked(path.to_owned()))?
             .map_err(|error| unwritten(path, error))
-    }
-
-    /// Writes the dump at intervals, while the future is polled and no other program writes to the file.
-    pub(in crate::node) async fn dump_regularly(&self, backend: &dyn Backend, printer: &Printer) {
-        let (Some(interval), Some(_)) = (self.interval, &self.dump) else {
-            return std::future::pending().await;
-        };
-        loop {
-            tokio::time::sleep(interval).await;
-            if let Err(error) = self.dump_from(&Dumped::of(backend), None).await {
-                printer.warning(&error.to_string());
-                if matches!(error, DumpFileError::Foreign(_)) {
-                    return std::future::pending().await;
-                }
-            }
-        }
     }
 }
 

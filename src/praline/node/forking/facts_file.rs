@@ -218,6 +218,8 @@ impl AnvilCache {
         };
         let base = ForkBase::of_live(responses, &target.choices(&config.options.choices));
         let mut base = base.map_err(|error| error.to_string())?;
+        let chosen = config.options.choices.chain_id_for(chain_id);
+        base.chain_id = (target.chain_id.or(chosen)).unwrap_or(chain.configured_spec().chain_id);
         let hash = base.hash;
         let mut keys: BTreeSet<FactKey> = chain.first_facts().into_iter().collect();
         for _ in 0..ROUNDS_MAX {

@@ -1,8 +1,14 @@
 //! Gives the members their settings for named chains, and creates the chains of the config that the cluster lacks.
 
+use super::lost_by_state;
 use crate::{
     config::Config,
-    node::{NodeError, retry::RETRY_PAUSE},
+    node::{
+        NodeError,
+        dir::{data_dir::DataRoot, survey::DirSurvey},
+        nodes::Shared,
+        retry::RETRY_PAUSE,
+    },
     telemetry::{Notice, Printer},
 };
 use futures::future::try_join_all;
@@ -10,7 +16,7 @@ use praline_chain::{ForkChoices, catalogue::Recipe};
 use praline_replica::{
     Replica,
     api::{Backend as _, WriteError},
-    chains::{ChainError, ChainSettings, NewChain},
+    chains::{ChainError, ChainSettings, ChainSummary, NewChain},
     upstream::Upstream,
 };
 use praline_upstream::{Client, Options};
@@ -19,12 +25,20 @@ use std::{sync::Arc, time::Duration};
 /// The pause before a member tries again to create a chain, if other members may start later.
 const FAILURE_PAUSE: Duration = Duration::from_secs(10);
 
+/// The last format of directories that did not record which chains have the default `ttl`, and
+/// that default.
+const UNMARKED_TTL_FORMAT: u32 = 5;
+const UNMARKED_TTL_MS: u64 = 7 * 86_400_000;
+
+pub(super) const NAMED_CHAINS: &str = "named chains";
+
 /// Returns the member's own settings. The networks share the timeouts and the cache of `[fork]`, and not its headers, which may be secret.
-pub(in crate::node) fn settings(config: &Config) -> ChainSettings {
+pub(in crate::node) fn settings(config: &Config, root: Option<&DataRoot>) -> ChainSettings {
     let (own, usual) = (&config.chains, ChainSettings::default());
     let options = Options {
         headers: Vec::new(),
         choices: ForkChoices {
+            keeps_chain_id: config.fork.options.choices.keeps_chain_id,
             keeps_delegations: config.fork.options.choices.keeps_delegations,
             ..ForkChoices::default()
         },
@@ -40,8 +54,76 @@ pub(in crate::node) fn settings(config: &Config) -> ChainSettings {
     ChainSettings {
         networks: networks.collect(),
         idle_ms: (own.idle_seconds).map_or(usual.idle_ms, |seconds| seconds.saturating_mul(1000)),
+        refusal: lost_by_state(config, root, NAMED_CHAINS).map(|error| error.to_string()),
         ..usual
     }
+}
+
+/// Refuses a config that names another fork, block or chain id for a stored chain, and a restored
+/// chain that `--state` would lose.
+pub(super) fn check_stored(
+    shared: &Shared,
+    replica: &Replica,
+    surveys: &[DirSurvey],
+) -> Result<(), NodeError> {
+    let config = &shared.config;
+    if replica.local().catalogue().iter().next().is_some()
+        && let Some(error) = lost_by_state(config, shared.root.as_ref(), NAMED_CHAINS)
+    {
+        return Err(error);
+    }
+
+    // The config of an earlier version may have differed for a long time, with only a warning.
+    let is_recorded = surveys.iter().any(|survey| survey.first_start.is_some());
+    let (true, Some(chains)) = (is_recorded, replica.chains()) else {
+        return Ok(());
+    };
+    for (name, asked) in &config.chains.configured {
+        if let Ok(stored) = chains.summary(name)
+            && let Some(what) = difference(&asked.recipe, &stored)
+        {
+            return Err(NodeError::OtherNamedChain {
+                name: name.clone(),
+                config: config.name(),
+                what,
+            });
+        }
+    }
+    Ok(())
+}
+
+/// Names a value of a recipe that a chain has neither now nor had at its creation.
+fn difference(asked: &Recipe, stored: &ChainSummary) -> Option<&'static str> {
+    let made = &stored.listing.recipe;
+    if asked.network != made.network {
+        Some("network")
+    } else if ![None, made.block, stored.fork_block].contains(&asked.block) {
+        Some("block")
+    } else if ![None, made.chain_id, Some(stored.chain_id)].contains(&asked.chain_id) {
+        Some("chain id")
+    } else {
+        None
+    }
+}
+
+/// Keeps the chains of version 0.4.0 from expiring by its default.
+pub(super) fn end_old_expiry(config: &Config, replica: &Replica, surveys: &[DirSurvey]) {
+    let mut identities = surveys.iter().filter_map(|survey| survey.identity);
+    let is_old = identities.any(|identity| identity.format <= UNMARKED_TTL_FORMAT);
+    let (true, None, Some(chains)) = (is_old, config.chains.ttl_seconds, replica.chains()) else {
+        return;
+    };
+    let catalogue = Arc::clone(replica.local().catalogue());
+    // The other members may start later.
+    tokio::spawn(async move {
+        for (_, listing) in catalogue.iter() {
+            while listing.ttl_ms == UNMARKED_TTL_MS
+                && let Err(ChainError::Write(_)) = chains.set_ttl(&listing.name, 0).await
+            {
+                tokio::time::sleep(FAILURE_PAUSE).await;
+            }
+        }
+    });
 }
 
 /// Creates the chains of the config. A member that is alone in its process does that in the background, because the

@@ -10,7 +10,7 @@
 mod failover;
 
 use crate::{
-    config::ClusterConfig,
+    config::{ClusterConfig, Config},
     node::{
         DumpFileError, DumpFiles, NodeError,
         dir::survey::DirSurvey,
@@ -23,7 +23,8 @@ use crate::{
 };
 use praline_chain::{
     Chain,
-    command::{StartStep, Write},
+    command::{Cheat, StartStep, Write},
+    dump::Dump,
     startup::{Claim, Filling},
 };
 use praline_replica::{api::Backend, load::is_taken};
@@ -45,6 +46,8 @@ pub(in crate::node) struct InitialData {
     is_first_start: bool,
     /// Whether this process runs all members.
     has_all_members: bool,
+    /// Whether the config decides the id of a chain that is no fork.
+    names_chain_id: bool,
 }
 
 /// The member through which a chain is initialized.
@@ -59,7 +62,7 @@ struct Initializer<'a> {
 impl InitialData {
     /// Reads the files before any member runs, so that a wrong one leaves no chain behind.
     pub(in crate::node) async fn read(
-        config: &ClusterConfig,
+        config: &Config,
         dumps: &DumpFiles,
         surveys: &[DirSurvey],
         has_all_members: bool,
@@ -75,10 +78,17 @@ impl InitialData {
                 read => Some(read),
             };
         }
+        let facts = forking::read(config)?;
+        if let (Some(Ok(read)), true) = (&dump, has_all_members) {
+            forking::check_dump(config, facts.as_ref(), &read.dump)?;
+        }
         Ok(Self {
             path,
             dump,
-            facts: forking::read(config)?,
+            facts,
+            names_chain_id: ["chain_id", "genesis_file"]
+                .iter()
+                .any(|key| config.is_written("chain", key)),
             is_first_start,
             has_all_members,
         })
@@ -162,7 +172,7 @@ impl InitialData {
     }
 
     /// Returns the dump, if it was read.
-    fn dump(&self) -> Option<&ReadDump> {
+    pub(super) fn dump(&self) -> Option<&ReadDump> {
         self.dump.as_ref()?.as_ref().ok()
     }
 
@@ -232,9 +242,27 @@ impl InitialData {
         forking::begin(config, fork, files, backend, printer).await?;
         initializer.import().await?;
         if let Some(dump) = dump {
+            if let Some(chain_id) = self.chain_id_to_adopt(config, &dump.dump, &backend.local()) {
+                initializer
+                    .write(Write::Cheat(Cheat::SetChainId { chain_id }))
+                    .await?;
+            }
             initializer.dumps.load_into(backend, dump, printer).await?;
         }
         Ok(())
+    }
+
+    /// Returns the dump's chain id if the chain lacks it, and the config names none.
+    fn chain_id_to_adopt(&self, config: &ClusterConfig, dump: &Dump, chain: &Chain) -> Option<u64> {
+        let is_open = match chain.fork() {
+            None => !self.names_chain_id,
+            Some(fork) => {
+                let network = fork.base.network_chain_id();
+                dump.fork().is_some() && config.fork.options.choices.chain_id_for(network).is_none()
+            }
+        };
+        let chain_id = dump.rules().chain_id?;
+        (is_open && chain_id != chain.settings().chain_id).then_some(chain_id)
     }
 
     /// Warns about the flags that have no effect on a chain that is not new, and applies the others.
@@ -319,9 +347,13 @@ impl Initializer<'_> {
         Ok(())
     }
 
-    /// Writes a step when there is a leader. Returns `false` if another write prevents it.
     async fn record(self, start_step: StartStep) -> Result<bool, NodeError> {
-        match until_available(|| self.backend.write(step(start_step.clone()))).await {
+        self.write(step(start_step)).await
+    }
+
+    /// Writes when there is a leader. Returns `false` if another write prevents it.
+    async fn write(self, write: Write) -> Result<bool, NodeError> {
+        match until_available(|| self.backend.write(write.clone())).await {
             Ok(_) => Ok(true),
             Err(error) if is_taken(&error) => Ok(false),
             Err(error) => Err(NodeError::Start {

@@ -8,7 +8,9 @@
 //! Signals, the banner and the end of the process are the caller's.
 
 pub(super) mod chains;
+mod dumped_rules;
 mod exposure;
+mod fork_flags;
 pub(super) mod genesis;
 mod identity;
 mod imitation;
@@ -22,7 +24,9 @@ use super::{
     DumpFiles, NodeError, Output,
     assemble::Member,
     clock,
-    dir::{self, data_dir::DataRoot, generated::store_keys, survey::DirSurvey},
+    dir::{
+        self, data_dir::DataRoot, first_start::FirstStart, generated::store_keys, survey::DirSurvey,
+    },
     engine::{EngineThread, run_long},
     forking,
     listeners::{Listeners, PortChoice},
@@ -35,6 +39,7 @@ use crate::{
     config::Config,
     telemetry::{NodeRow, Notice, Printer},
 };
+use fork_flags::ForkFlags;
 pub(crate) use identity::Mnemonic;
 use identity::Phrase;
 pub(super) use initialize::InitialData;
@@ -77,6 +82,7 @@ pub(crate) async fn start(
     printer: &Printer,
 ) -> Result<Nodes, NodeError> {
     refuse_exposure(&config, &members).await?;
+    refuse_what_state_would_lose(&config, &members, mnemonic)?;
     let slots = open(&mut config, &members, printer).await?;
     let dirs = slots.iter().filter_map(|slot| slot.data.dir());
     let surveys = dirs
@@ -89,13 +95,16 @@ pub(crate) async fn start(
         cluster,
         changes,
     } = plan;
-    if root.is_some() && config.resumed.is_none() && !surveys.iter().any(DirSurvey::is_used) {
-        genesis::settle_by_import(&mut config);
-    }
-    warn(&config, &surveys, printer);
     let dumps = DumpFiles::of(&config, surveys.first().map(|survey| &*survey.path));
     let initial_data =
         InitialData::read(&config, &dumps, &surveys, root.is_some(), printer).await?;
+    if root.is_some() && config.resumed.is_none() && !surveys.iter().any(DirSurvey::is_used) {
+        if let Some(read) = initial_data.dump() {
+            dumped_rules::adopt(&mut config, &read.dump);
+        }
+        genesis::settle_by_import(&mut config);
+    }
+    warn(&config, &surveys, printer);
     for member in slots.iter().filter_map(|slot| config.member(slot.member)) {
         config.secret_key(member)?;
     }
@@ -107,7 +116,7 @@ pub(crate) async fn start(
         local_peers: LocalPeers::default(),
         siblings: praline_replica::Siblings::default(),
         upstream: forking::upstream(&config.fork),
-        chains: chains::settings(&config),
+        chains: chains::settings(&config, root.as_ref()),
         output: Output::new(&config.display, printer),
         printer: printer.clone(),
         owner: owner_file(&config, &slots, printer),
@@ -121,32 +130,52 @@ pub(crate) async fn start(
     };
     let (rows, members) = start_members(&shared, slots, &surveys).await?;
     let continues = changes.is_some();
-    if let Some(member) = members.first() {
-        let replica = member.backend();
-        let initialization = async {
-            let is_late = initial_data
-                .initialize(&shared.config, replica, &dumps, printer)
-                .await?;
-            let configured =
-                configure(&shared, (member, &members), &surveys, phrase, changes).await?;
-            Ok((is_late, configured))
-        };
-        let initialized = while_initializing(&shared, &members, Box::pin(initialization)).await?;
-        let (is_late, (config, declaration)) = initialized;
-        shared.is_forked_by_other = is_late;
-        shared.declared = Some(Declared {
-            declaration,
-            compared: config.compared_keys(),
-        });
-        shared.config = policy::with_settings_in_force(config, replica);
-        exposure::check_own_keys(&shared.config)?;
-        exposure::check_tokens(&shared.config, &replica.local())?;
-    }
-    complete(&shared, &members, continues).await?;
+    Box::pin(initialize_chain(
+        &mut shared,
+        &members,
+        &surveys,
+        (initial_data, &dumps),
+        (phrase, changes),
+    ))
+    .await?;
+    complete(&shared, &members, &surveys, continues).await?;
     if let Some(first) = members.first().zip(rows.first()) {
         shared.client_memory = wallets::resume(&shared, first, continues).await?;
     }
     Nodes::serve(Arc::new(shared), members, rows, dumps, continues).await
+}
+
+/// Fills a new chain or checks a stored one, and gives the config its final form.
+async fn initialize_chain(
+    shared: &mut Shared,
+    members: &[Member],
+    surveys: &[DirSurvey],
+    (initial_data, dumps): (InitialData, &DumpFiles),
+    (phrase, changes): (Phrase, Option<Changes>),
+) -> Result<(), NodeError> {
+    let Some(member) = members.first() else {
+        return Ok(());
+    };
+    let replica = member.backend();
+    let initialization = async {
+        let flags = ForkFlags::check(&shared.config, surveys, replica).await?;
+        let is_late = initial_data
+            .initialize(&shared.config, replica, dumps, &shared.printer)
+            .await?;
+        flags.accept(replica, &shared.printer);
+        let configured = configure(shared, (member, members), surveys, phrase, changes).await?;
+        Ok((is_late, configured))
+    };
+    let initialized = while_initializing(shared, members, Box::pin(initialization)).await?;
+    let (is_late, (config, declaration)) = initialized;
+    shared.is_forked_by_other = is_late;
+    shared.declared = Some(Declared {
+        declaration,
+        compared: config.compared_keys(),
+    });
+    shared.config = policy::with_settings_in_force(config, replica);
+    exposure::check_own_keys(&shared.config)?;
+    exposure::check_tokens(&shared.config, &replica.local())
 }
 
 /// Makes the checks that need no chain, before any directory or socket is opened.
@@ -166,6 +195,36 @@ async fn refuse_exposure(config: &Config, members: &Members) -> Result<(), NodeE
     exposure::check_member_keys(config, &surveys).await
 }
 
+/// Refuses what a dump cannot hold, if only the file of `--state` keeps the chain.
+fn refuse_what_state_would_lose(
+    config: &Config,
+    members: &Members,
+    mnemonic: Mnemonic,
+) -> Result<(), NodeError> {
+    let Members::All { root, .. } = members else {
+        return Ok(());
+    };
+    let lost = if !config.chains.configured.is_empty() {
+        chains::NAMED_CHAINS
+    } else if mnemonic == Mnemonic::Random {
+        "a random mnemonic"
+    } else {
+        return Ok(());
+    };
+    lost_by_state(config, Some(root), lost).map_or(Ok(()), Err)
+}
+
+/// Returns the error for something that no dump holds, unless a directory keeps it.
+fn lost_by_state(
+    config: &Config,
+    root: Option<&DataRoot>,
+    lost: &'static str,
+) -> Option<NodeError> {
+    let path = config.files.state.clone()?;
+    let is_only_place = matches!(root?, DataRoot::Memory | DataRoot::Temporary(_));
+    is_only_place.then_some(NodeError::LostByState { path, lost })
+}
+
 /// Gives the owner of a restricted node a way to prove that. Tokens work without it.
 fn owner_file(config: &Config, slots: &[Slot], printer: &Printer) -> Option<OwnerFile> {
     if !config.server.is_restricted() {
@@ -181,7 +240,12 @@ fn owner_file(config: &Config, slots: &[Slot], printer: &Printer) -> Option<Owne
 }
 
 /// Does what follows the initialization of the main chain, before any client is served.
-async fn complete(shared: &Shared, members: &[Member], continues: bool) -> Result<(), NodeError> {
+async fn complete(
+    shared: &Shared,
+    members: &[Member],
+    surveys: &[DirSurvey],
+    continues: bool,
+) -> Result<(), NodeError> {
     for member in members {
         shared.complete(member);
     }
@@ -193,6 +257,8 @@ async fn complete(shared: &Shared, members: &[Member], continues: bool) -> Resul
         imitation::complete_new_chain(config, member.backend(), printer).await;
     }
     imitation::lock_accounts(config, member.backend()).await?;
+    chains::check_stored(shared, member.backend(), surveys)?;
+    chains::end_old_expiry(config, member.backend(), surveys);
     chains::create(config, member.backend(), is_alone, printer).await
 }
 
@@ -348,6 +414,11 @@ async fn start_members(
             if survey.identity.is_none() && survey.spec.is_none() {
                 // A member that lost its directory begins with the chain of the others.
                 settings::begin(&config.rules(), &config.chain, dir.path());
+                let first = FirstStart {
+                    accepted: Vec::new(),
+                    has_dumped_rules: config.has_dumped_rules,
+                };
+                first.store(dir.path());
             }
             dir.mark(config, &config.local, shared.cluster, survey)?;
         }

@@ -51,6 +51,8 @@ pub(in crate::node) struct InitialSpec<'a> {
     accounts: Option<Vec<Address>>,
     /// The settings of the last start; `None`: the first ones.
     last: Option<&'a StoredSettings>,
+    /// Whether it may have rules that no config has named.
+    has_dumped_rules: bool,
 }
 
 impl<'a> InitialSpec<'a> {
@@ -62,6 +64,8 @@ impl<'a> InitialSpec<'a> {
             digest: survey.identity.and_then(|identity| identity.config_id()),
             accounts: last.map(|stored| stored.first_accounts.clone()),
             last,
+            has_dumped_rules: (survey.first_start.as_ref())
+                .is_some_and(|first| first.has_dumped_rules),
         })
     }
 
@@ -86,6 +90,7 @@ impl<'a> InitialSpec<'a> {
             digest: Some(given.digest),
             accounts: Some(given.accounts),
             last: None,
+            has_dumped_rules: true,
         }))
     }
 
@@ -121,6 +126,9 @@ pub(in crate::node) fn resume(
     first: &InitialSpec<'_>,
 ) -> Result<Changes, NodeError> {
     let mut spec = first.spec(&config.chain)?;
+    if first.has_dumped_rules {
+        super::dumped_rules::keep(config, &spec);
+    }
     keep_earlier_meaning(config, &spec);
     let asked = config.chain.clone();
     if let Some(Difference { what, made, asked }) = difference(&spec, &asked) {

@@ -18,6 +18,7 @@ pub(super) static PERSONA: Persona = Persona {
     defaults: &[
         ("server.errors", "anvil"),
         ("mining.share_timestamps", "true"),
+        ("fork.keep_chain_id", "true"),
     ],
     starts_like_anvil: true,
     build_lines: "Commit SHA: 4072e48705af9d93e3c0f6e29e93b5e9a40caed8\n\

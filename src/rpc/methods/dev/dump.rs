@@ -18,10 +18,10 @@ use crate::{
 use alloy::primitives::Bytes;
 use flate2::{Compression, write::GzEncoder};
 use praline_chain::{
-    Chain,
+    Chain, ForkBase,
     archive::{Order, StoreError},
     cancel::CancelFlag,
-    dump::{self, DumpError},
+    dump::{self, Dump, DumpError},
     history::blocks,
 };
 use praline_replica::{
@@ -129,6 +129,7 @@ async fn load_state(call: Call, bytes: Bytes) -> RpcResult {
     let work = move || read::read(&bytes, &chain, text_limit, memory_limit);
     let (dump, _memory) = call.run(work).await?;
 
+    check_network(&dump, &*call.chain().await?)?;
     let had_snapshots = has_snapshots(&call.backend.local());
     if call.node.conventions.merges_dumps {
         merge_dump(&call.writer()?, &dump).await?;
@@ -148,6 +149,25 @@ async fn load_state(call: Call, bytes: Bytes) -> RpcResult {
         tracing::warn!("`{}`: {warning}", call.method);
     }
     Ok(Json::bool(true))
+}
+
+/// Refuses a fork's dump unless the chain can read the values that the dump lacks.
+fn check_network(dump: &Dump, chain: &Chain) -> Result<(), RpcError> {
+    let Some(dumped) = dump.fork().map(|record| &record.base) else {
+        return Ok(());
+    };
+    let is_readable = |own: &ForkBase| {
+        own.has_network_of(dumped) || own.network.is_none() || dumped.network.is_none()
+    };
+    if chain.fork().is_some_and(|fork| is_readable(&fork.base)) {
+        return Ok(());
+    }
+    Err(RpcError::invalid_params(format!(
+        "the dump is of a fork of the network {}, and holds only the values that this fork has \
+         read; load it into a fork of that network, or start Praline with `--fork-offline \
+         --load-state FILE`",
+        dumped.network_chain_id()
+    )))
 }
 
 fn has_snapshots(chain: &Chain) -> bool {

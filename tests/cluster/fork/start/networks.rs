@@ -161,7 +161,7 @@ async fn a_fork_of_arbitrum_has_both_numbers() {
     let call = |data| json!([{"to": "0x0000000000000000000000000000000000000064", "data": data}, "latest"]);
     assert_eq!(
         node.call("eth_call", call("0xd127f54a")).await,
-        word(42_161)
+        word(31_337)
     );
     assert!(
         node.error("eth_call", call("0x25e16063"))
@@ -373,7 +373,12 @@ async fn a_key_that_a_fork_does_not_apply_is_named_also_with_its_default() {
     let network = crate::harness::network::Network::start(dir.path(), &[]).await;
     let url = format!("--fork-url={}", network.url);
     std::fs::write(dir.path().join("own.toml"), "[chain]\nchain_id = 31337\n").unwrap();
-    for (flags, is_named) in [(&[&*url][..], false), (&[&url, "--config=own.toml"], true)] {
+    let keep = "--fork-keep-chain-id";
+    for (flags, is_named) in [
+        (&[&*url, keep][..], false),
+        (&[&url, "--config=own.toml"], false),
+        (&[&url, keep, "--config=own.toml"], true),
+    ] {
         let printed = crate::harness::Running::start(dir.path(), 1, flags)
             .await
             .stop()

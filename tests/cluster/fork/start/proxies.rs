@@ -66,7 +66,7 @@ async fn a_fork_reaches_its_network_through_socks() {
     forked.until_printed("Listening on", 1).await;
     assert_eq!(
         Chain::at(port).await.call("eth_chainId", json!([])).await,
-        "0x309"
+        "0x7a69"
     );
     stop(forked).await;
     stop(network).await;

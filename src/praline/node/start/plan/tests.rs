@@ -44,6 +44,7 @@ fn joined(member: usize, other: Value) -> DirSurvey {
         identity: Some(serde_json::from_value::<Identity>(identity).unwrap()),
         spec: Some(serde_json::to_string(&public_rules(&config.chain)).unwrap()),
         settings: Some(stored_settings(&config.chain, &config.chain)),
+        first_start: None,
     }
 }
 
