@@ -5,7 +5,9 @@ writer.py URL KIND SENDER, where KIND is `cheat`, `mine` or `payment`.
 
 import sys
 
+from requests import RequestException
 from web3 import HTTPProvider, Web3
+from web3.exceptions import Web3Exception
 
 url, kind, sender = sys.argv[1:]
 w3 = Web3(HTTPProvider(url))
@@ -19,5 +21,5 @@ for line in sys.stdin:
     try:
         WRITES[kind](Web3.to_checksum_address(line.strip()))
         print("done")
-    except Exception as error:
+    except (RequestException, Web3Exception) as error:
         print("failed", repr(error))
