@@ -64,7 +64,7 @@ impl RareChain {
         Running::start_through(program, dir, 1, &flags).await
     }
 
-    /// Returns the kinds that the log of the stopped chain lacks.
+    /// Returns the kinds that the chain's log lacks.
     fn missing_kinds(&self, dir: &Path) -> Vec<&'static str> {
         let log = LogReader::open(&dir.join(self.data_dir).join("node1/log")).unwrap();
         let mut missing = self.kinds.to_vec();
@@ -195,9 +195,10 @@ async fn make_of_release() {
     make_loaded(&old, dir.path(), dump).await;
 
     // Outcomes are kept for ten minutes, and the leader only looks at their age after a write.
-    pruned.ask("evm_mine", json!([])).await;
-    tokio::time::sleep(Duration::from_secs(610)).await;
-    pruned.ask("evm_mine", json!([])).await;
+    for _ in 0..62 {
+        pruned.ask("evm_mine", json!([])).await;
+        tokio::time::sleep(Duration::from_secs(10)).await;
+    }
     PRUNED.finish(pruned, dir.path()).await;
     pack_dir(dir.path(), &path);
 }
