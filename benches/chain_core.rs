@@ -9,20 +9,18 @@ use alloy::{
     primitives::{Address, B256, Bytes, TxKind, U256, keccak256},
 };
 use alloy_evm::{Evm as _, EvmEnv, EvmFactory as _, FromRecoveredTx as _, eth::EthEvmFactory};
-use praline::{
-    chain::{
-        Applied, Chain,
-        accounts::DevAccount,
-        archive::{Archive, Store},
-        command::{Body, Cheat, Entry},
-        disk::ChainStore,
-        import::{ImportedBlock, RawBlock},
-        spec::{ChainSpec, GenesisAccount, Hardfork},
-        state::{StateBuilder, StateRead as _},
-        transaction::SignedTransaction,
-    },
-    types::LogPosition,
+use praline_chain::{
+    Applied, Chain,
+    accounts::DevAccount,
+    archive::{Archive, Store},
+    command::{Body, Cheat, Entry},
+    disk::ChainStore,
+    import::{ImportedBlock, RawBlock},
+    spec::{ChainSpec, GenesisAccount, Hardfork},
+    state::{StateBuilder, StateRead as _},
+    transaction::SignedTransaction,
 };
+use praline_types::LogPosition;
 use revm::database::{CacheDB, EmptyDB};
 use std::{
     hint::black_box,
@@ -338,7 +336,7 @@ fn roots() {
     let mut builder = StateBuilder::default();
     let count = 1_000_000_u64;
     for number in 0..count {
-        let info = praline::chain::state::AccountInfo {
+        let info = praline_chain::state::AccountInfo {
             nonce: 1,
             balance: U256::from(number),
             code_hash: alloy::primitives::KECCAK256_EMPTY,
@@ -354,7 +352,7 @@ fn roots() {
     );
     for changes in [1_u64, 5000] {
         let time = median(|| {
-            let mut overlay = praline::chain::state::StateOverlay::new(state.clone());
+            let mut overlay = praline_chain::state::StateOverlay::new(state.clone());
             timed(|| {
                 for number in 0..changes {
                     let mut info = state.account(recipient(number * 7)).unwrap().unwrap();

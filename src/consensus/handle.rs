@@ -306,13 +306,11 @@ impl<RT: AsyncRuntime> Consensus<RT> {
 
     /// Returns whether no leader has sent a message for `age` and for an election timeout. A follower keeps its leader
     /// until it wins a Pre-Vote, even if that member has restarted and leads no more.
-    #[doc(hidden)]
     pub fn leader_is_silent(&self, age: Duration) -> bool {
         self.silence.current() > age.max(self.election_timeout())
     }
 
     /// Returns the longest election timeout, of which openraft's setting is half.
-    #[doc(hidden)]
     pub fn election_timeout(&self) -> Duration {
         2 * Duration::from_millis(self.raft.config().election_timeout_max)
     }

@@ -87,6 +87,3 @@ pub use type_config::{
 #[cfg(any(test, feature = "test-utils"))]
 #[allow(clippy::len_without_is_empty, clippy::missing_panics_doc)]
 pub mod test_machine;
-
-praline_types::feature_gate!(if_fuzzing, "fuzzing");
-praline_types::feature_gate!(if_test_utils, "test-utils");

@@ -430,5 +430,3 @@ pub use fuzz::{frames as fuzz_frames, handshake as fuzz_handshake};
 
 #[cfg(test)]
 mod tests;
-
-praline_types::feature_gate!(if_fuzzing, "fuzzing");

@@ -108,7 +108,6 @@ impl RelayMessage {
     }
 
     /// Adds an encoded message to those that wait for a socket. Data joins the waiting data of its circuit.
-    #[doc(hidden)]
     pub fn enqueue(waiting: &mut Vec<Vec<u8>>, message: Vec<u8>) {
         if let Some((head @ [7, ..], bytes)) = message.split_first_chunk::<5>()
             && let Some(last) = waiting

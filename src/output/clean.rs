@@ -9,7 +9,6 @@ use std::{borrow::Cow, fmt::Write as _};
 /// The prefix for further lines of a quoted text.
 const INDENT: &str = "    ";
 /// Moves up one line and clears it.
-#[doc(hidden)]
 pub const LINE_AGAIN: &str = "\u{1b}[1A\u{1b}[2K";
 
 /// Formats a text of another program for the output.

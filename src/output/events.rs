@@ -9,51 +9,13 @@ use super::{
     printer::{Format, Printer},
     style::{Mark, Style},
 };
-use futures::future::BoxFuture;
 use praline_chain::block::BlockRecord;
-use praline_replica::api::ChainEvent;
 use praline_rpc::TransactionReport;
 use serde_json::{Value, json};
-use std::{borrow::Cow, collections::BTreeMap, fmt::Write as _, sync::Arc};
-use tokio::sync::broadcast::{self, error::RecvError};
-
-/// Returns why a transaction failed, with anvil's text, by block and index.
-pub type FailureReasons =
-    Arc<dyn Fn(Arc<BlockRecord>, usize) -> BoxFuture<'static, Option<String>> + Send + Sync>;
-
-/// The number of failed transactions of a block that are explained. Each is executed again.
-const REASONS_MAX: usize = 16;
-
-/// Prints events of the chain until the node stops. One node of a process suffices, because all have the same events.
-pub async fn narrate(
-    printer: Printer,
-    mut events: broadcast::Receiver<ChainEvent>,
-    reasons: FailureReasons,
-) {
-    loop {
-        match events.recv().await {
-            Ok(ChainEvent::Block(block)) => {
-                let failures = failures(&block, &reasons).await;
-                printer.block(&block, &failures);
-            }
-            Ok(ChainEvent::Removed(blocks)) => printer.removed(&blocks),
-            // Missed events are not printed.
-            Ok(
-                ChainEvent::Transaction(_)
-                | ChainEvent::Entry(_)
-                | ChainEvent::Console(_)
-                | ChainEvent::Diverged(_)
-                | ChainEvent::Replaced,
-            )
-            | Err(RecvError::Lagged(_)) => {}
-            Err(RecvError::Closed) => return,
-        }
-    }
-}
+use std::{borrow::Cow, fmt::Write as _, sync::Arc};
 
 /// The node and the chain that a line is about.
 #[derive(Clone, Copy, Debug, Default)]
-#[doc(hidden)]
 pub struct Origin<'a> {
     /// `None` where there is only one node, so that the lines are anvil's.
     pub node: Option<&'a str>,
@@ -61,11 +23,7 @@ pub struct Origin<'a> {
     pub branch: Option<&'a str>,
 }
 
-impl<'a> Origin<'a> {
-    fn main(node: Option<&'a str>) -> Self {
-        Self { node, branch: None }
-    }
-
+impl Origin<'_> {
     /// Returns what precedes a line of a branch.
     pub(super) fn mark(self) -> String {
         (self.branch).map_or_else(String::new, |name| format!("[{name}] "))
@@ -80,63 +38,9 @@ impl<'a> Origin<'a> {
     }
 }
 
-/// Returns the reasons of failed transactions, by index.
-async fn failures(block: &Arc<BlockRecord>, reasons: &FailureReasons) -> BTreeMap<usize, String> {
-    let failed = (0..block.receipts.len()).filter(|index| !block.receipts[*index].receipt.status());
-    let mut found = BTreeMap::new();
-    for index in failed.take(REASONS_MAX) {
-        if let Some(reason) = reasons(Arc::clone(block), index).await {
-            found.insert(index, reason);
-        }
-    }
-    found
-}
-
-/// The lines of the main chain.
 impl Printer {
-    /// Prints a request. `node` is `None` where there is only one, so that the line is anvil's.
-    pub fn request(&self, node: Option<&str>, method: &str) {
-        self.request_of(Origin::main(node), method);
-    }
-
-    /// Prints a failed request as anvil does: the request on one line, the error on the next.
-    pub fn failed_request(&self, node: Option<&str>, method: &str, params: &str, message: &str) {
-        self.failed_request_of(Origin::main(node), (method, params), message, None);
-    }
-
-    /// Prints parameters and response of a request.
-    pub fn bodies(&self, node: Option<&str>, method: &str, params: &str, response: &str) {
-        self.bodies_of(Origin::main(node), (method, params), response);
-    }
-
-    /// Prints the trace of a transaction or a call.
-    pub fn trace(&self, node: Option<&str>, text: &str) {
-        self.trace_of(Origin::main(node), text);
-    }
-
-    /// Prints output of `console.log` as anvil and Hardhat do.
-    pub fn console(&self, node: Option<&str>, line: &str) {
-        self.console_of(Origin::main(node), line);
-    }
-
-    /// Prints a new block.
-    pub fn block(&self, block: &BlockRecord, failures: &BTreeMap<usize, String>) {
-        let mut reports = vec![TransactionReport::default(); block.transactions.len()];
-        for (index, report) in reports.iter_mut().enumerate() {
-            report.reason = failures.get(&index).cloned();
-        }
-        self.block_of(Origin::default(), block, &reports);
-    }
-
-    /// Prints that `evm_revert` removed blocks, highest first.
-    pub fn removed(&self, blocks: &[Arc<BlockRecord>]) {
-        self.removed_of(Origin::default(), blocks);
-    }
-}
-
-#[doc(hidden)]
-impl Printer {
-    pub fn request_of(&self, origin: Origin<'_>, method: &str) {
+    /// Prints the name of a requested method.
+    pub fn request(&self, origin: Origin<'_>, method: &str) {
         match (self.format(), origin.node) {
             (Format::Text, Some(node)) => {
                 self.request_line(format!("{node} {}", origin.mark()), method);
@@ -150,16 +54,18 @@ impl Printer {
         }
     }
 
-    pub fn forwarded_of(&self, origin: Origin<'_>, leader: &str) {
+    /// Prints that a follower has passed a write on.
+    pub fn forwarded(&self, origin: Origin<'_>, leader: &str) {
         if self.format() == Format::Text {
-            self.request_of(origin, &format!("forwarded a write to {leader} (leader)"));
+            self.request(origin, &format!("forwarded a write to {leader} (leader)"));
         } else {
             let event = json!({ "event": "forwarded", "node": origin.node, "leader": leader });
             self.json(&origin.event(event));
         }
     }
 
-    pub fn failed_request_of(
+    /// Prints a failed request, with its explanation if there is one.
+    pub fn failed_request(
         &self,
         origin: Origin<'_>,
         (method, params): (&str, &str),
@@ -223,7 +129,8 @@ impl Printer {
         }
     }
 
-    pub fn bodies_of(&self, origin: Origin<'_>, request: (&str, &str), response: &str) {
+    /// Prints the parameters and the response of a request.
+    pub fn bodies(&self, origin: Origin<'_>, request: (&str, &str), response: &str) {
         let (method, params, response) = (request.0, shortened(request.1), shortened(response));
         match self.format() {
             Format::Text => {
@@ -238,7 +145,8 @@ impl Printer {
         }
     }
 
-    pub fn trace_of(&self, origin: Origin<'_>, text: &str) {
+    /// Prints the trace of a transaction or a call.
+    pub fn trace(&self, origin: Origin<'_>, text: &str) {
         match self.format() {
             Format::Text => self.text(origin.mark() + text),
             Format::Json => {
@@ -249,7 +157,8 @@ impl Printer {
         }
     }
 
-    pub fn console_of(&self, origin: Origin<'_>, line: &str) {
+    /// Prints output of `console.log` as anvil and Hardhat do.
+    pub fn console(&self, origin: Origin<'_>, line: &str) {
         match self.format() {
             Format::Text => self.text(origin.mark() + &console_line(line)),
             Format::Json => {
@@ -260,11 +169,8 @@ impl Printer {
         }
     }
 
-    pub fn block_of(&self, origin: Origin<'_>, block: &BlockRecord, reports: &[TransactionReport]) {
-        self.mined_block_of(origin, block, reports, None);
-    }
-
-    pub fn mined_block_of(
+    /// Prints a new block.
+    pub fn block(
         &self,
         origin: Origin<'_>,
         block: &BlockRecord,
@@ -312,7 +218,8 @@ impl Printer {
         }
     }
 
-    pub fn removed_of(&self, origin: Origin<'_>, blocks: &[Arc<BlockRecord>]) {
+    /// Prints that blocks were removed, given the highest first.
+    pub fn removed(&self, origin: Origin<'_>, blocks: &[Arc<BlockRecord>]) {
         let (Some(last), Some(first)) = (blocks.first(), blocks.last()) else {
             return;
         };

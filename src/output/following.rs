@@ -20,7 +20,6 @@ use tokio::{
 
 /// Tells the task that prints the chain which members run. The task ends with the last handle.
 #[derive(Clone, Debug)]
-#[doc(hidden)]
 pub struct Following(mpsc::UnboundedSender<Request>);
 
 enum Request {

@@ -1,4 +1,4 @@
-//! Formats and writes the lines of a running node. Users reach it through `praline::telemetry`.
+//! Formats and writes the lines of a running node.
 //!
 //! This code runs for each request and each block, so it has a crate of its own, which a release
 //! build optimizes although it does not optimize `praline`.
@@ -17,7 +17,7 @@ mod style;
 mod time;
 
 pub use clean::LINE_AGAIN;
-pub use events::{FailureReasons, Origin, narrate};
+pub use events::Origin;
 pub use following::Following;
 pub use printer::{Format, Printer, Target};
 pub use private_file::{append_private, create_private, open_private};

@@ -136,7 +136,7 @@ impl Printer {
         Self::with_file(format, style, stdout, stderr, None)
     }
 
-    #[doc(hidden)]
+    /// Creates a printer for these outputs, which also appends everything to `file`.
     pub fn with_file(
         format: Format,
         style: Style,
@@ -188,7 +188,6 @@ impl Printer {
 
     /// Returns a printer whose lines appear before all that are printed from now on. Those wait
     /// until it is dropped.
-    #[doc(hidden)]
     #[must_use]
     pub fn reserve(&self) -> Self {
         Self {
@@ -198,7 +197,6 @@ impl Printer {
     }
 
     /// Says how to get the sources of forked contracts, only the first time.
-    #[doc(hidden)]
     pub fn hint_at_sources(&self) {
         if !self.has_hinted.swap(true, Ordering::Relaxed) {
             self.text(praline_rpc::SOURCES_HINT);
@@ -206,7 +204,6 @@ impl Printer {
     }
 
     /// Prints a line at once, and only to standard output.
-    #[doc(hidden)]
     pub fn mark(&self, line: String) {
         self.send(line, Job::Mark);
         self.hurry();

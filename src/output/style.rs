@@ -37,12 +37,16 @@ enum Reader {
 
 /// The weight of a text.
 #[derive(Clone, Copy, Debug)]
-#[doc(hidden)]
 pub enum Mark {
+    /// A heading.
     Strong,
+    /// A detail.
     Faint,
+    /// A URL or an address that the reader may copy.
     Address,
+    /// A warning.
     Warning,
+    /// A failure's cause.
     Failure,
 }
 
@@ -76,7 +80,6 @@ impl Style {
 
     /// Applies the rule: a flag takes precedence over `NO_COLOR` (set and not empty), which takes precedence over the
     /// terminal.
-    #[doc(hidden)]
     pub fn choose(choice: ColorChoice, no_color: Option<&OsStr>, is_terminal: bool) -> Self {
         let is_colored = match choice {
             ColorChoice::Always => true,
@@ -95,7 +98,6 @@ impl Style {
     }
 
     /// Replaces anvil's lines with shorter ones, if a person watches.
-    #[doc(hidden)]
     #[must_use]
     pub fn compact(self) -> Self {
         Self {
@@ -105,7 +107,6 @@ impl Style {
     }
 
     /// Returns whether shorter lines replace those of anvil.
-    #[doc(hidden)]
     pub fn is_compact(self) -> bool {
         self.is_compact
     }
@@ -116,19 +117,16 @@ impl Style {
     }
 
     /// Returns whether the text goes to a pipe or a file instead of a terminal.
-    #[doc(hidden)]
     pub fn is_piped(self) -> bool {
         self.reader == Reader::Program
     }
 
     /// Returns whether lines may be arranged for a reader, because no tool parses them.
-    #[doc(hidden)]
     pub fn is_watched(self) -> bool {
         self.reader == Reader::Person
     }
 
     /// Marks a text for a person who watches a coloured terminal.
-    #[doc(hidden)]
     pub fn mark(self, mark: Mark, text: impl Display) -> String {
         if self.is_colored && self.is_watched() {
             format!("\u{1b}[{}m{text}\u{1b}[0m", mark.code())

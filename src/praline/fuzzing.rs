@@ -3,7 +3,7 @@
 //! *Invariant.* No input causes a panic, an endless loop, or more memory than the limits allow. A decoded value can be
 //! encoded and decoded again. The module is built for tests and for `tests/fuzz` only, with the feature `fuzzing`.
 
-use crate::config::{ClusterConfig, Settings};
+use crate::config::{Config, Settings};
 use alloy::primitives::U256;
 use praline_chain::{
     Chain,
@@ -64,7 +64,7 @@ fn checkpoint(data: &[u8]) {
 /// Parses the text of a config.
 fn config(data: &[u8]) {
     if let Ok(text) = std::str::from_utf8(data)
-        && let Err(error) = ClusterConfig::parse(text, None, &Settings::default())
+        && let Err(error) = Config::parse(text, None, &Settings::default())
     {
         assert!(!error.to_string().is_empty(), "an error without a text");
     }

@@ -19,32 +19,20 @@
 //! # Ok(())
 //! # }
 //! ```
-//!
-//! [`Cluster`], [`api`] and [`chaos`] are the library. The hidden modules are the parts of the program.
 
 pub mod api;
+mod browser;
 pub mod chaos;
+#[doc(hidden)] // the program's entry point
+pub mod cli;
 mod cluster;
-#[rustfmt::skip] // a list of names, which would be several times as long
-mod compat;
+mod config;
+#[cfg(any(test, feature = "fuzzing"))]
+#[doc(hidden)]
+pub mod fuzzing;
+mod node;
+mod telemetry;
 
 pub use cluster::{Branch, Builder, Cluster, Error, Node};
 pub use jsonrpsee;
 pub use praline_chain::accounts::DevAccount;
-
-#[doc(hidden)]
-pub use compat::{chain, consensus, net, replica, replica::faults, rpc, types};
-
-#[doc(hidden)]
-pub mod browser;
-#[doc(hidden)]
-pub mod cli;
-#[doc(hidden)]
-pub mod config;
-#[cfg(any(test, feature = "fuzzing"))]
-#[doc(hidden)]
-pub mod fuzzing;
-#[doc(hidden)]
-pub mod node;
-#[doc(hidden)]
-pub mod telemetry;

@@ -186,7 +186,6 @@ impl<RT: AsyncRuntime> OpenedMember<RT> {
     }
 
     /// Starts the consensus through `start_raft`, so that another crate can compile Raft.
-    #[doc(hidden)]
     pub async fn start_consensus_by<F>(
         self,
         setup: ConsensusSetup,

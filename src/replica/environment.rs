@@ -5,7 +5,6 @@ mod memory;
 
 pub(crate) use branch::BranchEnvironment;
 use futures::future::BoxFuture;
-#[doc(hidden)]
 pub use memory::MemoryUse;
 use praline_types::RequestId;
 use std::{fmt, time::Duration};
@@ -35,7 +34,6 @@ pub trait Environment: Send + Sync + fmt::Debug + 'static {
         Box::pin(std::future::ready(()))
     }
     /// Returns the memory of this process, if the system tells it.
-    #[doc(hidden)]
     fn memory(&self) -> Option<MemoryUse> {
         None
     }

@@ -15,13 +15,11 @@ pub mod assemble;
 mod backend;
 pub mod branch;
 pub mod certificate;
-#[doc(hidden)]
 pub mod chains;
 pub mod chaos;
 mod config;
 mod contact;
 pub mod environment;
-#[doc(hidden)]
 pub mod failure_watch;
 pub mod faults;
 mod fetcher;
@@ -61,6 +59,3 @@ pub use siblings::Siblings;
 pub use snapshot::StartError;
 pub use start::{Prepared, Replica, prepare};
 pub use transfer::{backup, import, load};
-
-praline_types::feature_gate!(if_fuzzing, "fuzzing");
-praline_types::feature_gate!(if_test_utils, "test-utils");

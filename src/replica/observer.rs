@@ -15,7 +15,6 @@ const WAITING_MAX: usize = 131_072;
 
 /// A block with transactions that were sent to this node. Its values outlive a revert, and the end of a branch.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Mined {
     /// The block.
     pub block: Arc<BlockRecord>,

@@ -33,7 +33,6 @@ pub trait Listener: Send + Sync {
 
 /// Another member, as this one hears it.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Peer {
     /// Its id.
     pub id: MemberId,
@@ -55,9 +54,10 @@ pub struct Peers {
 
 /// The leader of a term.
 #[derive(Debug)]
-#[doc(hidden)]
 pub struct KnownLeader {
+    /// The term.
     pub term: praline_types::Term,
+    /// The leader's name.
     pub name: String,
 }
 
@@ -68,13 +68,11 @@ impl Peers {
     }
 
     /// Returns whether this member is the leader.
-    #[doc(hidden)]
     pub fn leads(&self) -> bool {
         self.members.log.view().leads()
     }
 
     /// Returns the leader that this member knows.
-    #[doc(hidden)]
     pub fn leader(&self) -> Option<KnownLeader> {
         let view = self.members.log.view();
         let member = self.members.membership().members.remove(&view.leader?)?;
@@ -90,7 +88,6 @@ impl Peers {
     }
 
     /// Returns the leader that this member knows, and its own term.
-    #[doc(hidden)]
     pub fn leadership(&self) -> (Option<MemberId>, Term) {
         let view = self.members.log.view();
         (view.leader, view.term)
@@ -116,7 +113,6 @@ impl Peers {
 
     /// Returns whether another member is lost. The last pulses may predate a crash or a recovery,
     /// so this asks all connected members again, and waits for at most one election timeout.
-    #[doc(hidden)]
     pub async fn is_any_lost(&self) -> bool {
         let log = &self.members.log;
         let peers = self.all();
@@ -133,7 +129,6 @@ impl Peers {
     }
 
     /// Returns whether a member is known to have a lower protocol.
-    #[doc(hidden)]
     pub async fn any_before(&self, protocol: u32) -> bool {
         !self.members.log.members_before(protocol).await.is_empty()
     }

@@ -351,7 +351,6 @@ impl TestCluster {
     }
 
     /// Does the same with other clocks.
-    #[doc(hidden)]
     pub fn with_environments(
         spec: &Arc<ChainSpec>,
         timeout_ms: u64,

@@ -16,12 +16,9 @@ use serde::{Deserialize, Serialize};
 use std::{fmt, time::Duration};
 
 pub use base::{find_base, with_first_facts};
-#[doc(hidden)]
 pub use history::{AskProvider, HistoryProof};
-#[doc(hidden)]
 pub use pages::PageSize;
 pub use portion::Portion;
-#[doc(hidden)]
 pub use worth::Worth;
 
 /// The error of a request to the upstream network. It names the host, and never a key in the URL.
@@ -65,7 +62,6 @@ impl UpstreamError {
     }
 
     /// Returns whether this error has caused a rejection, which can hold it only as text.
-    #[doc(hidden)]
     pub fn has_caused(&self, rejection: &Rejection) -> bool {
         matches!(rejection, Rejection::Upstream { reason, .. } if reason.starts_with(&self.to_string()))
     }
@@ -139,24 +135,20 @@ pub trait Upstream: Send + Sync + fmt::Debug + 'static {
     fn host(&self) -> Option<String>;
 
     /// Returns the whole URL, including a key in it. Only a client that may read private keys may see it.
-    #[doc(hidden)]
     fn secret_url(&self) -> Option<String> {
         self.host()
     }
 
     /// Returns a digest of the providers in use, under which their answers may be kept in memory.
-    #[doc(hidden)]
     fn providers(&self) -> B256 {
         B256::ZERO
     }
     /// Counts the answers of fallback providers that may be incomplete. An answer may be kept in
     /// memory only if this number has not changed while it was awaited.
-    #[doc(hidden)]
     fn untrusted_answers(&self) -> u64 {
         0
     }
     /// Returns the instance id of the dev chain at a URL, if it is one.
-    #[doc(hidden)]
     fn instance_at(&self, _url: String) -> BoxFuture<'_, Option<B256>> {
         Box::pin(async { None })
     }

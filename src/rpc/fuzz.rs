@@ -1,5 +1,6 @@
 //! The fuzz targets that send requests to a node.
 
+use crate::Measures;
 use crate::{
     Limits,
     context::{caller::Caller, meter::Meter, node::Node},
@@ -8,7 +9,6 @@ use crate::{
     testing::urls_of,
 };
 use alloy::primitives::{Address, hex};
-use praline_chain::spec::Measures;
 use praline_replica::{api::Backend as _, testing::TestCluster};
 use praline_solidity::Bundle;
 use serde_json::{Value, json};
@@ -123,12 +123,15 @@ pub fn execution(data: &[u8]) -> Option<Vec<Value>> {
     let mut sections = text.split('\x0c');
     let source = sections.next()?;
     let mut bundle = Bundle::default();
-    bundle.record = serde_json::from_str(sections.next()?).ok()?;
+    let record = sections.next()?;
+    bundle.record = serde_json::from_str(record).ok()?;
     bundle.add_source("src/C.sol".to_owned(), Some(0), source.to_owned());
 
-    let mut measures = Measures::default();
-    measures.coverage = Some(PathBuf::new());
-    measures.gas_report = Some(PathBuf::new());
+    let measures = Measures {
+        coverage: Some(PathBuf::new()),
+        gas_report: Some(PathBuf::new()),
+        ..Measures::default()
+    };
     let server = Server::start(&measures)?;
     let to = Address::repeat_byte(0xc0);
     let publication = json!({"contracts": [bundle.record], "sources": [source]});

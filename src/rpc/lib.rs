@@ -34,11 +34,10 @@ mod testing;
 mod tests;
 
 pub use adapters::persona::Persona;
-#[doc(hidden)]
-pub use context::wallets::ClientMemory;
 pub use context::{
     access::Anonymous,
     host::Host,
+    meter::Measures,
     node::{ClusterIdentity, Restart, RestartMember},
     report::{
         narration::{Narration, Narrator, TransactionReport},
@@ -46,18 +45,16 @@ pub use context::{
         request_log::{OnRequest, RequestLog},
         usage::DiskUsage,
     },
+    rules::SharedConfig,
+    wallets::ClientMemory,
 };
 pub use endpoint::{
     chaos,
     embedded::{EmbeddedRpc, Notifications},
 };
 #[cfg(any(test, feature = "fuzzing"))]
-pub use fuzz::body as fuzz_body;
-#[cfg(any(test, feature = "fuzzing"))]
-#[doc(hidden)]
-pub use fuzz::{dump as fuzz_dump, execution as fuzz_execution};
+pub use fuzz::{body as fuzz_body, dump as fuzz_dump, execution as fuzz_execution};
 pub use praline_solidity::ContractNames;
-#[doc(hidden)]
 pub use protocol::format::solidity::SOURCES_HINT;
 pub use protocol::{
     error::{ErrorProfile, Failures, UNAUTHORIZED},
@@ -69,18 +66,12 @@ pub use protocol::{
 pub use server::{
     Origins, Owner, OwnerHint, PageFile, RpcServer,
     config::{Hosts, Listen, RpcConfig, ServerConfig, parse_host},
-    page_files,
-    reasons::failure_reason,
+    gateway, page_files,
     reports::Reports,
-    serve::{serve, serve_measuring},
+    serve::serve,
 };
-#[cfg(feature = "server")]
-#[doc(hidden)]
-pub use server::{gateway, serve::serve_remembering};
 
 /// Returns the names of all methods, with aliases.
 pub fn method_names() -> impl Iterator<Item = &'static str> {
     endpoint::registry::names()
 }
-
-praline_types::feature_gate!(if_fuzzing, "fuzzing");

@@ -211,18 +211,12 @@ impl Servers {
             };
             change(&mut config, index + 1);
             let backend = Arc::new(cluster.node(index as u64 + 1).clone());
-            let on_request =
+            config.on_request =
                 Arc::new(move |method: &str| seen.lock().unwrap().push(method.to_owned()));
             servers.push(
-                crate::server::serve::serve_where(
-                    (config, praline_chain::spec::Measures::default(), None),
-                    backend,
-                    events,
-                    on_request,
-                    is_local,
-                )
-                .await
-                .unwrap(),
+                crate::server::serve::serve_where(config, backend, events, is_local)
+                    .await
+                    .unwrap(),
             );
         }
         Self {

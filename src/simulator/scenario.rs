@@ -77,8 +77,7 @@ pub(super) async fn scenario(plan: RunPlan, ended: Rc<RefCell<Option<Cluster>>>)
     } else {
         spec()
     };
-    Arc::make_mut(&mut spec).local_mut().habits =
-        crate::workload::habits::from_bits(plan.config.habits);
+    Arc::make_mut(&mut spec).local.habits = crate::workload::habits::from_bits(plan.config.habits);
     let common = Common {
         spec,
         consensus: plan.config.consensus.clone(),

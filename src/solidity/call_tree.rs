@@ -41,7 +41,6 @@ use std::{
 
 /// The rows of a transaction. Each is followed by its descendants.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct CallTree<'a> {
     /// The rows.
     pub rows: Vec<Row<'a>>,
@@ -61,7 +60,6 @@ pub struct CallTree<'a> {
 
 /// One thing that has happened.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Row<'a> {
     /// The number of its ancestors.
     pub depth: usize,
@@ -89,7 +87,6 @@ pub struct Row<'a> {
 
 /// A word that was read from storage.
 #[derive(Debug)]
-#[non_exhaustive]
 #[allow(missing_docs)]
 pub struct Read<'a> {
     pub address: Address,
@@ -101,7 +98,6 @@ pub struct Read<'a> {
 
 /// A function in a source.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Code {
     /// The index in [`CallTree::sources`].
     pub source: usize,
@@ -119,7 +115,6 @@ pub struct Code {
 
 /// One round of a loop.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Round {
     /// The first and the last line of the loop.
     pub lines: [usize; 2],
@@ -135,7 +130,6 @@ pub struct Round {
 
 /// A new value of a local variable, a parameter or a named result.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Assignment<'a> {
     /// The line on which the assignment begins.
     pub line: usize,
@@ -158,7 +152,6 @@ pub enum Subject<'a> {
 
 /// A call of an internal function or of a modifier.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct InternalCall<'a> {
     /// The contract or library that declares it.
     pub contract: Option<&'a str>,
@@ -176,7 +169,6 @@ pub struct InternalCall<'a> {
 
 /// An argument, a result or a local variable.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Slot<'a> {
     /// Its name, which may be empty.
     pub name: &'a str,
@@ -190,7 +182,6 @@ pub struct Slot<'a> {
 
 /// Why a value is not shown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 #[allow(missing_docs)] // the messages say it
 pub enum Doubt {
     #[error("it refers to storage, to code, or to a type that Praline cannot resolve")]

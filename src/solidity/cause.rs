@@ -12,7 +12,6 @@ pub(crate) const OUT_OF_GAS: &str = "out of gas";
 
 /// Why a call failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Cause {
     /// `Error(string)`.
     Reason(String),

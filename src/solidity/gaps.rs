@@ -11,7 +11,6 @@ const ADDRESSES_MAX: usize = 256;
 
 /// Something that a report lacks.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Gap {
     /// What it is.
     pub kind: GapKind,
@@ -24,7 +23,6 @@ pub struct Gap {
 /// The kinds of gaps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub enum GapKind {
     /// Code ran that fits no artifact.
     UnknownCode,

@@ -33,7 +33,6 @@ struct Amounts(BTreeMap<u64, u64>);
 
 /// The gas of a function.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct GasRow {
     /// The name of the contract; behind a proxy, that of the implementation.
     pub contract: String,

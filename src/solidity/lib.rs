@@ -20,16 +20,13 @@
 mod abi;
 mod artifacts;
 mod call_stack;
-#[doc(hidden)]
 pub mod call_tree;
 mod cause;
-#[doc(hidden)]
 pub mod check;
 mod code_map;
 mod coverage;
 mod decode;
 #[cfg(feature = "fuzzing")]
-#[doc(hidden)]
 pub mod fuzz;
 mod gaps;
 mod gas;
@@ -40,7 +37,6 @@ mod profile;
 mod realign;
 mod scope;
 mod stack_trace;
-#[doc(hidden)]
 pub mod storage;
 mod suspects;
 mod syntax;
@@ -56,7 +52,6 @@ pub use artifacts::{
     Directories, FILE_BYTES_MAX, Index, Listed, Project, Publication, Record, SourceFile, Sources,
     Unreadable, hardhat_config, project_around,
 };
-#[doc(hidden)]
 pub use artifacts::{ForkedNetwork, FoundryConfig, projects_below};
 pub use cause::Cause;
 pub use coverage::{
@@ -67,11 +62,9 @@ pub use decode::{Accounts, Creation, Decoded, Decoder, Identity, Narrative, Prox
 pub use gaps::{Gap, GapKind, UnknownCode};
 pub use gas::{GasRow, GasUsage};
 pub use infer::{explain, locate};
-#[doc(hidden)]
 pub use inquiry::{explain_with_caught, explain_with_values};
 pub use profile::{Profile, ProfileNode, profile};
 pub use scope::{INCLUDED, Scope, check_included};
-#[doc(hidden)]
 pub use stack_trace::Branch;
 pub use stack_trace::{Location, StackFrame, StackTrace};
 pub use values::{Argument, Value};

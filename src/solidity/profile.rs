@@ -26,7 +26,6 @@ use walk::Walk;
 
 /// The gas of a transaction: `gas_used` is `intrinsic`, the first node's gas and `floor`, less `refund`.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Profile {
     /// The gas of the receipt.
     pub gas_used: u64,
@@ -44,7 +43,6 @@ pub struct Profile {
 
 /// The equal calls of one caller.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct ProfileNode {
     /// The number of its ancestors.
     pub depth: usize,

@@ -18,7 +18,6 @@ const PRINTED_FRAMES_MAX: usize = 50;
 
 /// The cause of a failure, and the Solidity functions that led to it.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct StackTrace {
     /// Why the innermost frame failed.
     pub cause: Cause,
@@ -27,25 +26,18 @@ pub struct StackTrace {
     /// The frames, the innermost first.
     pub frames: Vec<StackFrame>,
     /// The values that decided the failure, if they were asked for.
-    #[doc(hidden)]
     pub check: Option<Check>,
     /// How the check is shown.
-    #[doc(hidden)]
     pub presentation: Presentation,
     /// The cause with the names of accounts and the units of amounts, if values were asked for.
-    #[doc(hidden)]
     pub named_cause: Option<String>,
     /// The inner calls whose failures have led to this one, each with its headline.
-    #[doc(hidden)]
     pub caused_by: Vec<(String, StackTrace)>,
     /// The inner calls that have failed without causing anything, if they were asked for.
-    #[doc(hidden)]
     pub also_failed: Vec<(String, StackTrace)>,
     /// The `if` statements around the check, the innermost first.
-    #[doc(hidden)]
     pub enclosed_by: Vec<Branch>,
     /// The branches that have chosen the result that the check has tested, the nearest first.
-    #[doc(hidden)]
     pub decided_by: Vec<Branch>,
     /// Whether the cause was found without an artifact's ABI.
     pub(crate) is_beyond_abis: bool,
@@ -56,13 +48,13 @@ pub struct StackTrace {
 }
 
 /// A branch that has led to a failed check, with its values.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Branch {
     /// Its function and line, unless it encloses the check.
     pub place: Option<String>,
+    /// Its condition, with the values.
     pub check: Check,
+    /// How those values are shown.
     pub presentation: Presentation,
 }
 
@@ -96,7 +88,6 @@ impl fmt::Display for Branch {
 
 /// A function call in a stack trace.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct StackFrame {
     /// `None` for code without an artifact, and for a free function.
     pub contract: Option<String>,
@@ -112,7 +103,6 @@ pub struct StackFrame {
 
 /// A line of Solidity.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Location {
     /// The path of the source file.
     pub path: String,
@@ -163,7 +153,6 @@ impl StackTrace {
     }
 
     /// Returns the cause as far as the artifacts' ABIs tell it, which is all that Hardhat knows.
-    #[doc(hidden)]
     pub fn cause_by_abis(&self) -> Cause {
         if self.is_beyond_abis {
             Cause::of_revert(&self.data)
@@ -174,7 +163,6 @@ impl StackTrace {
 
     /// Returns whether it passes through a contract of the forked network, whose sources the node
     /// could fetch but does not.
-    #[doc(hidden)]
     pub fn lacks_sources(&self) -> bool {
         let mut inner = self.caused_by.iter().chain(&self.also_failed);
         self.has_forked_code || inner.any(|(_, inner)| inner.lacks_sources())
@@ -193,14 +181,12 @@ impl StackTrace {
     }
 
     /// Returns the lines of its check.
-    #[doc(hidden)]
     pub fn check_text(&self) -> String {
         let text = |check: &Check| fmt::from_fn(|f| check.write(f, &self.presentation)).to_string();
         self.check.as_ref().map(text).unwrap_or_default()
     }
 
     /// Returns the whole text for a reader, with the check below its frame, and the inner failures.
-    #[doc(hidden)]
     pub fn explanation(&self) -> String {
         let cause = self
             .named_cause
@@ -230,7 +216,6 @@ impl StackTrace {
     }
 
     /// Returns its rough size in memory.
-    #[doc(hidden)]
     pub fn bytes(&self) -> usize {
         let inner = self
             .caused_by

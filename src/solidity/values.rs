@@ -18,7 +18,6 @@ const BRIEF_LENGTH_MAX: usize = 100;
 
 /// A decoded value with its parameter.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Argument {
     /// The name and the type.
     pub param: Param,

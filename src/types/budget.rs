@@ -33,7 +33,6 @@ impl ByteBudget {
     }
 
     /// Creates a budget whose reservations count for a user of the process's memory.
-    #[doc(hidden)]
     pub fn of(user: User, limit: usize) -> Self {
         Self::with_user(limit, Some(user))
     }
@@ -53,7 +52,6 @@ impl ByteBudget {
     }
 
     /// Returns the bytes of all its reservations.
-    #[doc(hidden)]
     pub fn reserved(&self) -> usize {
         self.0.reserved.load(Ordering::Relaxed)
     }

@@ -103,6 +103,14 @@ pub enum Failpoint {
     TransferKeepsPause,
     /// Panics while the leader processes a transaction or a balance of 13 wei.
     WritePanics,
+    /// Stores the main chain's checkpoint without the entries of the named chains before it.
+    FlushedLate,
+    /// Keeps the named chains in memory when a snapshot replaces them.
+    OpenAfterSnapshot,
+    /// Serves a deleted chain that is still in memory, also after its name was given to another one.
+    OpenAfterDeletion,
+    /// Lets pruning drop the outcome of a write while a repeat of it may still be on its way.
+    OutcomesDroppedEarly,
 }
 
 /// Returns whether the failpoint is enabled.
@@ -128,46 +136,4 @@ pub fn run_with<T>(failpoint: Failpoint, work: impl FnOnce() -> T) -> T {
     let result = work();
     ENABLED.set(None);
     result
-}
-
-/// The failpoints of named and of pruning chains. [`Failpoint`] is released, and cannot grow.
-#[doc(hidden)]
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum ChainFailpoint {
-    /// Stores the main chain's checkpoint without the entries of the named chains before it.
-    FlushedLate,
-    /// Keeps the named chains in memory when a snapshot replaces them.
-    OpenAfterSnapshot,
-    /// Serves a deleted chain that is still in memory, also after its name was given to another one.
-    OpenAfterDeletion,
-    /// Lets pruning drop the outcome of a write while a repeat of it may still be on its way.
-    OutcomesDroppedEarly,
-}
-
-thread_local! {
-    static OF_CHAINS: std::cell::Cell<Option<ChainFailpoint>> = const { std::cell::Cell::new(None) };
-}
-
-impl ChainFailpoint {
-    /// Returns whether the failpoint is enabled.
-    #[cfg(not(any(debug_assertions, feature = "failpoints")))]
-    pub const fn is_enabled(self) -> bool {
-        false
-    }
-
-    /// Returns whether the failpoint is enabled on this thread.
-    #[cfg(any(debug_assertions, feature = "failpoints"))]
-    pub fn is_enabled(self) -> bool {
-        OF_CHAINS.get() == Some(self)
-    }
-
-    /// Enables the failpoint on this thread while `work` runs.
-    pub fn run_with<T>(self, work: impl FnOnce() -> T) -> T {
-        require_failpoints();
-        OF_CHAINS.set(Some(self));
-        let result = work();
-        OF_CHAINS.set(None);
-        result
-    }
 }

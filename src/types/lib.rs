@@ -6,15 +6,12 @@
 mod address;
 mod budget;
 pub mod failpoint;
-mod feature_gate;
 mod json;
 mod log;
 mod member;
-#[doc(hidden)]
 pub mod memory;
 mod request;
 pub mod task;
-#[doc(hidden)]
 pub mod volatile;
 
 pub use address::{is_loopback, is_loopback_host, split_address};

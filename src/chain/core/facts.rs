@@ -18,7 +18,6 @@ use serde::{Deserialize, Serialize};
 use std::{fmt, sync::Arc};
 
 pub(crate) use speculation::Guesses;
-#[doc(hidden)]
 pub use speculation::Speculation;
 
 /// The largest list of facts in bytes, which must fit into a log entry.
@@ -194,7 +193,6 @@ pub struct MissingFacts {
 
 impl MissingFacts {
     /// Creates a list for a run that leaves out all optional work, because a fetch has failed.
-    #[doc(hidden)]
     pub fn without_refinements() -> Self {
         Self {
             skips_refinements: true,
@@ -237,13 +235,11 @@ impl MissingFacts {
     }
 
     /// Returns whether optional work is to be left out.
-    #[doc(hidden)]
     pub fn skips_refinements(&self) -> bool {
         self.skips_refinements
     }
 
     /// Runs optional work, and forgets the slots that it has missed if it returns `true`.
-    #[doc(hidden)]
     pub fn forget_slots_if(&self, work: impl FnOnce() -> bool) -> bool {
         let before = self.guesses.lock().keys().len();
         let is_needless = work();

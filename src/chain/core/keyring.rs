@@ -193,7 +193,6 @@ impl Chain {
     }
 
     /// Returns whether the chain comes from a backup that has locked this account, or lacks it.
-    #[doc(hidden)]
     pub fn has_lost_account(&self, address: Address) -> bool {
         match self.keyring_entry(address) {
             Some(entry) => entry.form == Form::Encrypted,

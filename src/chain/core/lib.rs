@@ -24,7 +24,6 @@ pub mod facts;
 mod fork;
 mod hardfork_config;
 pub mod history;
-#[doc(hidden)]
 pub mod holder;
 pub mod import;
 pub mod keyring;
@@ -66,7 +65,7 @@ pub use dump::genesis_parts;
 pub use dump::load;
 pub use fork::{
     DevAccountsOnFork, Fork, ForkChoices, ForkRecord, LiveAnswers, LiveError, RulesSource,
-    hardfork_at, own_precompiles_of,
+    own_precompiles_of,
 };
 pub use hardfork_config::{ForkConfig, ForkConfigs};
 pub use praline_chain_hot::{cancel, limits, node_limits};
@@ -81,9 +80,7 @@ pub use replication::{
     positions::{ChainPoint, Difference, Positions},
     session, startup, tokens,
 };
-#[doc(hidden)]
 pub use replication::{footprint::SnapshotSizes, memo};
-#[doc(hidden)]
 pub use {
     fork::{refresh, retry::RetryInput},
     replication::{catalogue, policy, secrets},
@@ -231,7 +228,6 @@ impl Chain {
     }
 
     /// Returns all keys with their values.
-    #[doc(hidden)]
     pub fn kv_entries(&self) -> impl Iterator<Item = (&String, &kv::KvEntry)> {
         self.kv_entries.iter()
     }

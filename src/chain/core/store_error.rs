@@ -37,7 +37,6 @@ fn unreadable(error: &io::Error) -> String {
 /// The error of a read before the horizon.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("pruned history unavailable: it is kept from block {first_block} on")]
-#[non_exhaustive]
 pub struct Pruned {
     /// The first block for which the read is possible.
     pub first_block: u64,

@@ -116,7 +116,6 @@ pub fn block(chain: &Chain, more: &[Arc<SignedTransaction>]) -> (Entry, B256, Bu
 }
 
 /// Builds a block with exactly these transactions, by the rules of a dev chain or of an import.
-#[doc(hidden)]
 pub fn block_by_rules(
     chain: &Chain,
     validation: ValidationMode,

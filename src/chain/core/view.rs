@@ -2,7 +2,6 @@
 
 mod last_change;
 
-#[doc(hidden)]
 pub use last_change::{LastChange, StoredBits};
 
 use crate::{

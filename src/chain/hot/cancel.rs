@@ -51,7 +51,6 @@ impl CancelFlag {
     }
 
     /// Returns whether the flag can be set at all.
-    #[doc(hidden)]
     pub fn can_be_cancelled(&self) -> bool {
         self.0.is_some()
     }

@@ -2,7 +2,6 @@
 //!
 //! *Invariant.* No entry of the log is checked against them, so members with other values have the same chain.
 
-#[doc(hidden)]
 pub mod defaults;
 
 use crate::cancel::CancelFlag;
@@ -10,7 +9,6 @@ use std::{fmt, sync::Arc};
 
 /// Passes rows to a macro, and these behind them, in the form of the server's table.
 #[macro_export]
-#[doc(hidden)]
 macro_rules! node_limits {
     ($then:ident { $($rows:tt)* }) => {
         $then! {

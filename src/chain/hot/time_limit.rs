@@ -49,7 +49,6 @@ const SLOW_PRECOMPILES: [Address; 6] = [
     Address::with_last_byte(0x0f),
 ];
 /// The subject of [`NodeLimits::changes`] in a refusal.
-#[doc(hidden)]
 pub const CHANGES: &str = "changes of values in one execution";
 /// The subject of the limits on memory in a refusal.
 pub const MEMORY: &str = "bytes of EVM memory";

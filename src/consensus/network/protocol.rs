@@ -25,7 +25,6 @@ pub(crate) type Versions = BTreeMap<MemberId, u32>;
 /// What a member has stored about the versions of the others.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct KnownProtocols {
     /// The protocol that this member ran before an upgrade, until its first start after it.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -16,7 +16,7 @@ const NODE: &str = "praline_bg.wasm";
 
 /// The reason for which there is no node for tabs.
 #[derive(Debug, thiserror::Error)]
-pub enum BuiltError {
+pub(crate) enum BuiltError {
     /// The node was not built.
     #[error(
         "this program has no node for browser tabs: build it with `scripts/browser.sh` in a clone of the sources, which \

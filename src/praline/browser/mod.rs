@@ -14,11 +14,12 @@ mod pages;
 mod relay;
 mod sockets;
 
-pub use built::BuiltError;
+pub(crate) use built::BuiltError;
 
 use crate::{
-    config::{ClusterConfig, ConfigError, MemberConfig},
-    node::{self, NodeError, RunMember, signals::Signals},
+    cli::foreground::{MemberRun, run_member},
+    config::{Config, ConfigError, MemberConfig},
+    node::{Mnemonic, NodeError, signals::Signals},
     telemetry::Printer,
 };
 use alloy::primitives::{B256, Keccak256, hex};
@@ -44,22 +45,22 @@ const TOKEN_DOMAIN: &[u8] = b"praline browser token\n";
 
 /// The arguments of `praline browser`.
 #[derive(Debug)]
-pub struct RunBrowser {
+pub(crate) struct RunBrowser {
     /// The cluster.
-    pub config: ClusterConfig,
+    pub(crate) config: Config,
     /// The address at which page and relay listen.
-    pub host: IpAddr,
+    pub(crate) host: IpAddr,
     /// The port of the page.
-    pub port: u16,
+    pub(crate) port: u16,
     /// Whether the secret keys of the config are published.
-    pub keys_are_public: bool,
+    pub(crate) keys_are_public: bool,
     /// The directory for the data of native members.
-    pub data_root: PathBuf,
+    pub(crate) data_root: PathBuf,
 }
 
 /// The reason for which the page or the relay cannot be served.
 #[derive(Debug, thiserror::Error)]
-pub enum BrowserError {
+pub(crate) enum BrowserError {
     /// A port cannot be bound.
     #[error(
         "port {port} cannot be used for the {what}: {source}; choose another one with `{flag}`"
@@ -112,7 +113,7 @@ async fn bind(
 }
 
 /// Returns the members that this process runs. A member whose address is in use runs already, or on another machine.
-async fn native_members<'a>(config: &'a ClusterConfig, printer: &Printer) -> Vec<&'a MemberConfig> {
+async fn native_members<'a>(config: &'a Config, printer: &Printer) -> Vec<&'a MemberConfig> {
     let mut own = Vec::new();
     for member in config.members.iter().filter(|member| !member.is_tab()) {
         let address = config.rpc_bind(member);
@@ -128,7 +129,7 @@ async fn native_members<'a>(config: &'a ClusterConfig, printer: &Printer) -> Vec
 }
 
 /// Returns the relay's address, which all tabs of a config share.
-fn relay_address(config: &ClusterConfig) -> Result<SocketAddr, BrowserError> {
+fn relay_address(config: &Config) -> Result<SocketAddr, BrowserError> {
     let mut tabs = config.members.iter().filter(|member| member.is_tab());
     let address = tabs.next().map(|tab| &tab.member.peer_address);
     address
@@ -183,11 +184,6 @@ fn cluster_configs(run: &RunBrowser, relay: SocketAddr) -> Result<ClusterConfigs
 }
 
 /// Serves page and relay, and runs the native members of the config, until a signal arrives.
-pub async fn run_browser(run: RunBrowser, printer: &Printer) -> Result<(), BrowserError> {
-    serve_tabs(run, false, printer).await
-}
-
-/// Does the same, and can also stop when standard input closes.
 pub(crate) async fn serve_tabs(
     run: RunBrowser,
     exit_with_stdin: bool,
@@ -242,13 +238,14 @@ pub(crate) async fn serve_tabs(
     ));
     let native = native_members(&config, printer).await;
     let native = native.into_iter().map(|member| {
-        let run = RunMember {
+        let run = MemberRun {
+            mnemonic: Mnemonic::Named,
             config: config.clone(),
             data_root: data_root.clone(),
             node: Some(member.member.name.clone()),
             exit_with_stdin,
         };
-        Box::pin(node::run_member(run, printer))
+        Box::pin(run_member(run, printer))
     });
     let native: Vec<_> = native.collect();
     if native.is_empty() {

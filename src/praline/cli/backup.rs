@@ -9,7 +9,7 @@ use super::{
     start,
 };
 use crate::{
-    config::{ClusterConfig, Settings},
+    config::{Config, Settings},
     node::{
         self,
         dir::atomic::{Access, TempFile},
@@ -53,8 +53,8 @@ pub(super) fn backup(flags: &BackupFlags, printer: &Printer) -> Result<(), CliEr
 pub(super) fn restore(flags: RestoreFlags, printer: &Printer) -> Result<(), CliError> {
     let settings = Settings::default();
     let mut config = match flags.nodes {
-        Some(_) => ClusterConfig::parse("", None, &settings)?,
-        None => start::load(flags.config.as_deref(), &settings)?,
+        Some(_) => Config::parse("", None, &settings)?,
+        None => Config::find(flags.config.as_deref(), &settings)?,
     };
     if flags.data_dir.is_some() {
         config.storage.data_dir.clone_from(&flags.data_dir);

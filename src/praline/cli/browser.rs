@@ -3,7 +3,7 @@
 use super::{CliError, flags::BrowserFlags, start};
 use crate::{
     browser::{RunBrowser, serve_tabs},
-    config::{ClusterConfig, Settings},
+    config::{Config, Settings},
     telemetry::Printer,
 };
 
@@ -15,8 +15,8 @@ const PEER_PORT: u16 = 3001;
 pub(super) fn run(flags: &BrowserFlags, printer: &Printer) -> Result<(), CliError> {
     let settings = Settings::default();
     let mut config = match &flags.config {
-        Some(path) => ClusterConfig::load(path, &settings)?,
-        None => ClusterConfig::parse(BROWSER_CONFIG, None, &settings)?,
+        Some(path) => Config::load(path, &settings)?,
+        None => Config::parse(BROWSER_CONFIG, None, &settings)?,
     };
     let tabs = config
         .members

@@ -2,7 +2,7 @@
 
 use super::{CliError, start, verify::member_dirs};
 use crate::{
-    config::Settings,
+    config::{Config, Settings},
     node::offline::{compact::compact, replay::StoppedNode},
     telemetry::{Format, Printer, Target},
 };
@@ -26,13 +26,16 @@ pub(super) struct CompactFlags {
 pub(super) fn run(flags: CompactFlags, printer: &Printer) -> Result<(), CliError> {
     let root = match flags.path.or(flags.data_dir) {
         Some(root) => root,
-        None => start::data_root(&start::load(flags.config.as_deref(), &Settings::default())?),
+        None => start::data_root(&Config::find(
+            flags.config.as_deref(),
+            &Settings::default(),
+        )?),
     };
     let mut nodes = Vec::new();
     // Nothing is changed while one of the nodes runs.
     for dir in member_dirs(&root) {
         let config = flags.config.as_deref();
-        let config = config.map(|path| start::load(Some(path), &Settings::default()));
+        let config = config.map(|path| Config::find(Some(path), &Settings::default()));
         nodes.push((StoppedNode::open(&dir, config.transpose()?)?, dir));
     }
     for (node, dir) in nodes {

@@ -2,7 +2,7 @@
 
 use super::gateway::OwnGateway;
 use crate::{
-    config::{ClusterConfig, Config, create_private},
+    config::{Config, create_private},
     node::{
         Event, Instance, Members, Mnemonic, NodeError, Nodes,
         assemble::Member,
@@ -29,7 +29,7 @@ const FLUSH_LIMIT: Duration = Duration::from_secs(1);
 
 /// Where a cluster in one process stores its data.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum StorageMode {
+pub(super) enum StorageMode {
     /// In memory.
     Memory,
     /// In a temporary directory, which is removed at exit.
@@ -39,71 +39,32 @@ pub enum StorageMode {
 }
 
 /// A whole cluster in one process.
-#[derive(Debug)]
-pub struct RunCluster {
-    /// The cluster.
-    pub config: ClusterConfig,
-    /// Where the data is stored.
-    pub storage: StorageMode,
-    /// The file that describes a detached instance.
-    pub instance: Option<PathBuf>,
-    /// Whether the end of standard input stops it, as SIGTERM does.
-    pub exit_with_stdin: bool,
-    /// A backup to start with.
-    pub restore: Option<PathBuf>,
-}
-
-/// One member as a process.
-#[derive(Debug)]
-pub struct RunMember {
-    /// The cluster.
-    pub config: ClusterConfig,
-    /// The parent of the members' directories.
-    pub data_root: PathBuf,
-    /// Which member; `None`: the first free one.
-    pub node: Option<String>,
-    /// Whether the end of standard input stops it, as SIGTERM does.
-    pub exit_with_stdin: bool,
-}
-
-/// [`RunCluster`] with all that the command line says.
 pub(super) struct ClusterRun {
     pub(super) config: Config,
     pub(super) mnemonic: Mnemonic,
     pub(super) storage: StorageMode,
+    /// The file that describes a detached instance.
     pub(super) instance: Option<PathBuf>,
+    /// Whether the end of standard input stops it, as SIGTERM does.
     pub(super) exit_with_stdin: bool,
+    /// A backup to start with.
     pub(super) restore: Option<PathBuf>,
     pub(super) gateway: Option<OwnGateway>,
 }
 
-/// [`RunMember`] with all that the command line says.
-pub(super) struct MemberRun {
-    pub(super) config: Config,
-    pub(super) mnemonic: Mnemonic,
-    pub(super) data_root: PathBuf,
-    pub(super) node: Option<String>,
-    pub(super) exit_with_stdin: bool,
+/// One member as a process.
+pub(crate) struct MemberRun {
+    pub(crate) config: Config,
+    pub(crate) mnemonic: Mnemonic,
+    /// The parent of the members' directories.
+    pub(crate) data_root: PathBuf,
+    /// Which member; `None`: the first free one.
+    pub(crate) node: Option<String>,
+    pub(crate) exit_with_stdin: bool,
 }
 
 /// Runs all members until a signal arrives.
-pub async fn run_cluster(run: RunCluster, printer: &Printer) -> Result<(), NodeError> {
-    let run = ClusterRun {
-        config: run.config.into(),
-        mnemonic: Mnemonic::Named,
-        storage: run.storage,
-        instance: run.instance,
-        exit_with_stdin: run.exit_with_stdin,
-        restore: run.restore,
-        gateway: None,
-    };
-    run_cluster_with(run, printer).await
-}
-
-pub(super) async fn run_cluster_with(
-    mut run: ClusterRun,
-    printer: &Printer,
-) -> Result<(), NodeError> {
+pub(super) async fn run_cluster(mut run: ClusterRun, printer: &Printer) -> Result<(), NodeError> {
     let mut signals = Signals::catch(run.exit_with_stdin)?;
     let (root, place) = match run.storage {
         StorageMode::Memory => (DataRoot::Memory, DataPlace::Memory),
@@ -142,18 +103,7 @@ pub(super) async fn run_cluster_with(
 }
 
 /// Runs one member until a signal arrives.
-pub async fn run_member(run: RunMember, printer: &Printer) -> Result<(), NodeError> {
-    let run = MemberRun {
-        config: run.config.into(),
-        mnemonic: Mnemonic::Named,
-        data_root: run.data_root,
-        node: run.node,
-        exit_with_stdin: run.exit_with_stdin,
-    };
-    run_member_with(run, printer).await
-}
-
-pub(super) async fn run_member_with(run: MemberRun, printer: &Printer) -> Result<(), NodeError> {
+pub(crate) async fn run_member(run: MemberRun, printer: &Printer) -> Result<(), NodeError> {
     let mut signals = Signals::catch(run.exit_with_stdin)?;
     let members = Members::One {
         root: run.data_root.clone(),
@@ -190,7 +140,7 @@ async fn start_or_exit(
     printer: &Printer,
     signals: &mut Signals,
 ) -> Result<Nodes, NodeError> {
-    reports::prepare_all(&config.local.measures)?;
+    reports::prepare_all(&config.measures)?;
     let mut starting = Box::pin(start(config, members, mnemonic, printer));
     tokio::select! {
         started = &mut starting => started,
@@ -233,12 +183,7 @@ async fn serve(
         chain_id: chain_id.unwrap_or(nodes.config().chain.chain_id),
         continues_at: continued.map(|chain| chain.head().header.number),
     }
-    .print(
-        &nodes.config().local,
-        nodes.config().gateway,
-        &nodes.configured_chains(),
-        printer,
-    );
+    .print(&nodes.configured_chains(), printer);
     if let Some(chain) = nodes.chain().filter(|_| nodes.config().local.keeps_wallets) {
         let head = chain.head().header.number;
         printer.text(format!(
@@ -268,7 +213,7 @@ async fn serve(
     signals.finish(ANSWER_LIMIT, nodes.finish_calls()).await;
     let reported = tokio::select! {
         biased;
-        written = reports::write_all(&measured, &nodes.config().local.measures, printer) => written,
+        written = reports::write_all(&measured, &nodes.config().measures, printer) => written,
         () = signals.next() => Ok(()),
     };
     drop(measured);

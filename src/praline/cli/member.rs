@@ -16,7 +16,7 @@ use super::{
 };
 use crate::{
     api::{ClusterApiClient as _, Identity, Member, NewMember},
-    config::{Settings, open_private, public_key_of, read_key_file},
+    config::{Config, Settings, open_private, public_key_of, read_key_file},
     telemetry::{Format, Printer, Target},
 };
 use base::Base;
@@ -219,7 +219,7 @@ impl Cluster {
     async fn find(flags: &ClusterArgs) -> Result<Self, CliError> {
         let urls: Vec<String> = match &flags.url {
             Some(url) => vec![url.trim_end_matches('/').to_owned()],
-            None => start::load(flags.config.as_deref(), &Settings::default())?
+            None => Config::find(flags.config.as_deref(), &Settings::default())?
                 .members
                 .iter()
                 .map(|member| format!("http://{}", member.member.rpc_address))

@@ -149,13 +149,11 @@ impl CliError {
 }
 
 /// Returns whether the program's allocator should give back large objects at once.
-#[doc(hidden)]
 pub fn has_scarce_memory() -> bool {
     cfg!(target_os = "linux") && crate::node::memory::is_scarce()
 }
 
 /// Returns whether a `ulimit` leaves the program's allocator little more to map.
-#[doc(hidden)]
 pub fn is_mapped_out() -> bool {
     crate::node::memory::is_mapped_out()
 }

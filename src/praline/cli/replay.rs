@@ -6,7 +6,7 @@ mod compare;
 
 use super::{CliError, flags::ReplayFlags, start};
 use crate::{
-    config::Settings,
+    config::{Config, Settings},
     node::{
         NodeError,
         offline::replay::{ReplayError, ReplayStart, Replayed, StoppedNode, of_backup},
@@ -32,7 +32,7 @@ pub(super) fn run(flags: &ReplayFlags, printer: &Printer) -> Result<(), CliError
     let mut node = None;
     if flags.path.is_dir() {
         let config = flags.config.as_deref();
-        let config = config.map(|path| start::load(Some(path), &Settings::default()));
+        let config = config.map(|path| Config::find(Some(path), &Settings::default()));
         node = Some(StoppedNode::open(&flags.path, config.transpose()?)?);
     }
     if let Some(hardfork) = flags.compare {
@@ -134,7 +134,7 @@ async fn serve(
     let (events, _) = broadcast::channel(1);
     let config = RpcConfig::new(Listen::Address(address));
     let backend: Arc<dyn Backend> = Arc::new(replayed);
-    let server = praline_rpc::serve(config, backend, events, Arc::new(|_: &str| {})).await;
+    let server = praline_rpc::serve(config, backend, events).await;
     let server = server.map_err(|error| NodeError::Start {
         member: format!("the server at {address}"),
         source: Box::new(error),

@@ -3,13 +3,13 @@
 use super::{
     CliError,
     flags::{NodeFlags, RunFlags},
-    foreground::{ClusterRun, MemberRun, run_cluster_with, run_member_with},
+    foreground::{ClusterRun, MemberRun, StorageMode, run_cluster, run_member},
     gateway::OwnGateway,
     instances, like, project,
 };
 use crate::{
-    config::{ClusterConfig, Config, ConfigError, Settings},
-    node::{self, INSTANCE_VARIABLE, Mnemonic, StorageMode, dir::generated::generate_members},
+    config::{Config, Settings},
+    node::{self, INSTANCE_VARIABLE, Mnemonic, dir::generated::generate_members},
     telemetry::Printer,
 };
 use std::{
@@ -130,7 +130,7 @@ impl Cluster {
             // A background program must outlive its parent.
             exit_with_stdin: self.flags.embedding.exit_with_stdin && !instances::is_instance(),
         };
-        block_on_threads(threads, run_cluster_with(run, printer))
+        block_on_threads(threads, run_cluster(run, printer))
     }
 }
 
@@ -167,17 +167,12 @@ impl Member {
             node: flags.node,
             exit_with_stdin: flags.embedding.exit_with_stdin,
         };
-        block_on_threads(threads, run_member_with(run, printer))
+        block_on_threads(threads, run_member(run, printer))
     }
 }
 
-/// Reads the given config, the default file, or the built-in one, for the released functions of the offline commands.
-pub(super) fn load(path: Option<&Path>, settings: &Settings) -> Result<ClusterConfig, ConfigError> {
-    Config::find(path, settings).map(ClusterConfig::from)
-}
-
 /// Returns the data directory of `praline node`.
-pub(super) fn data_root(config: &ClusterConfig) -> PathBuf {
+pub(super) fn data_root(config: &Config) -> PathBuf {
     let beside = || {
         let file = config.file.as_deref().and_then(Path::parent);
         file.unwrap_or(Path::new("")).join(DEFAULT_DATA_DIR)

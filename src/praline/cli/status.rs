@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     api::{ClusterApiClient as _, Member, Status},
-    config::Settings,
+    config::{Config, Settings},
     telemetry::{Format, Printer, Target, bytes_text},
 };
 use futures::future::join_all;
@@ -75,7 +75,7 @@ impl Row {
 
 /// Returns the name and the URL of each member in the config.
 fn configured_members(flag: &ConfigFlag) -> Result<Vec<(String, String)>, CliError> {
-    let config = start::load(flag.path.as_deref(), &Settings::default())?;
+    let config = Config::find(flag.path.as_deref(), &Settings::default())?;
     let members = config
         .members
         .into_iter()

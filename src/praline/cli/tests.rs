@@ -11,8 +11,9 @@ use super::{
     flags::{self, Cli, Command},
     ganache,
 };
-use crate::config::{ClusterConfig, ColorChoice, ConfigError, Settings};
+use crate::config::{Config, ConfigError, Settings};
 use clap::{ArgMatches, FromArgMatches as _, error::ErrorKind};
+use praline_output::ColorChoice;
 use praline_rpc::{ErrorProfile, Listen};
 use std::net::IpAddr;
 
@@ -31,8 +32,8 @@ fn settings_of(words: &[&str]) -> Settings {
 }
 
 /// A single node with these flags.
-fn config_of(words: &[&str]) -> Result<ClusterConfig, ConfigError> {
-    ClusterConfig::generate(&[[1; 32]], 8545, &settings_of(words))
+fn config_of(words: &[&str]) -> Result<Config, ConfigError> {
+    Config::generate(&[[1; 32]], 8545, &settings_of(words))
 }
 
 #[test]
@@ -231,7 +232,7 @@ fn mining_flags_have_the_meaning_of_anvil() {
     ] {
         // The flag also overrides a config that sets both.
         let text = "[mining]\nautomine = true\ninterval_ms = 7\n";
-        let over = ClusterConfig::parse(text, None, &settings_of(words)).unwrap();
+        let over = Config::parse(text, None, &settings_of(words)).unwrap();
         let own = config_of(words).unwrap();
         for config in [own, over]
             .iter()
@@ -387,7 +388,7 @@ fn further_settings_reach_the_chain_and_the_servers() {
                  --errors ganache --throw-on-transaction-failures --allowed-hosts a.example,b.example \
                  --rpc-endpoint /rpc --no-ws --ipc /run/x.ipc --call-gas-limit 1000000 -k berlin --difficulty 7";
     let words: Vec<&str> = words.split_whitespace().collect();
-    let config = ClusterConfig::generate(&[[1; 32], [2; 32]], 8545, &settings_of(&words)).unwrap();
+    let config = Config::generate(&[[1; 32], [2; 32]], 8545, &settings_of(&words)).unwrap();
     let (chain, dev, server) = (&config.chain, &config.chain.dev, &config.server);
     assert_eq!(chain.genesis.coinbase.as_slice()[19], 0xc0);
     assert_eq!(dev.extra_data.to_string(), "0x1234");
@@ -545,7 +546,7 @@ fn the_commands_of_containers_are_understood() {
         commands, 4,
         "the health check, and one for each of three nodes"
     );
-    let config = ClusterConfig::load(&dir.join("cluster.toml"), &Settings::default()).unwrap();
+    let config = Config::load(&dir.join("cluster.toml"), &Settings::default()).unwrap();
     assert_eq!(config.members.len(), 3);
 }
 

@@ -2,9 +2,9 @@
 //!
 //! The check needs no cluster. Exit code 0 means valid, 1 means invalid or unreadable.
 
-use super::{CliError, backup, flags::VerifyFlags, start};
+use super::{CliError, backup, flags::VerifyFlags};
 use crate::{
-    config::{ClusterConfig, GenesisTime, Settings, parse_public_key, text},
+    config::{Config, GenesisTime, Settings, parse_public_key, text},
     node::offline::{
         replay::{ReplayStart, StoppedNode},
         verify::{self, Verified},
@@ -64,7 +64,7 @@ pub(super) fn run(flags: &VerifyFlags, printer: &Printer) -> Result<(), CliError
     if flags.path.is_dir() {
         for dir in member_dirs(&flags.path) {
             let config = flags.config.as_deref();
-            let config = config.map(|path| start::load(Some(path), &Settings::default()));
+            let config = config.map(|path| Config::find(Some(path), &Settings::default()));
             let found = StoppedNode::open(&dir, config.transpose()?)
                 .map_err(verify::VerifyError::Replay)
                 .and_then(|node| verify::folder(&node, printer));
@@ -207,7 +207,7 @@ fn keys(flags: &VerifyFlags, certificate: &Certificate) -> Result<Vec<PublicKey>
         return keys.collect();
     }
     if let Some(path) = &flags.config {
-        let config = start::load(Some(path), &Settings::default())?;
+        let config = Config::find(Some(path), &Settings::default())?;
         check_cluster(&config, certificate)?;
         let keys = config.members.iter().map(|entry| entry.member.public_key);
         return Ok(keys.collect());
@@ -217,7 +217,7 @@ fn keys(flags: &VerifyFlags, certificate: &Certificate) -> Result<Vec<PublicKey>
 }
 
 /// Compares the clusters' ids. The comparison needs a fixed genesis time, on which the id depends.
-fn check_cluster(config: &ClusterConfig, certificate: &Certificate) -> Result<(), VerifyError> {
+fn check_cluster(config: &Config, certificate: &Certificate) -> Result<(), VerifyError> {
     let wanted = config.cluster_id();
     if wanted == certificate.cluster_id || config.genesis_time == GenesisTime::Start {
         return Ok(());

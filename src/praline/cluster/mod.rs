@@ -38,10 +38,10 @@ const STATUS_LIMIT: Duration = Duration::from_secs(1);
 pub enum Error {
     /// A setting is wrong.
     #[error(transparent)]
-    Config(#[from] ConfigError),
+    Config(Box<dyn std::error::Error + Send + Sync>),
     /// A node did not start, or did not write its dump.
     #[error(transparent)]
-    Node(#[from] NodeError),
+    Node(Box<dyn std::error::Error + Send + Sync>),
     /// A call of a node failed.
     #[error(transparent)]
     Call(#[from] ClientError),
@@ -59,6 +59,18 @@ pub enum Error {
     /// The request is invalid in the current state of the nodes.
     #[error("{0}")]
     Refused(String),
+}
+
+impl From<ConfigError> for Error {
+    fn from(error: ConfigError) -> Self {
+        Self::Config(error.into())
+    }
+}
+
+impl From<NodeError> for Error {
+    fn from(error: NodeError) -> Self {
+        Self::Node(error.into())
+    }
 }
 
 /// Nodes that share a chain, in this process. Dropping it stops them.

@@ -1,7 +1,7 @@
 //! Creates the chain spec from the sections `[chain]`, `[mining]`, `[accounts]` and `[[account]]`.
 
 use super::{
-    GenesisTime, SEPARATE_GENESIS_TIMESTAMP, Wallet,
+    GenesisSource, GenesisTime, SEPARATE_GENESIS_TIMESTAMP, Wallet,
     accounts::{self, Accounts},
     document::Key,
     error::ConfigError,
@@ -15,7 +15,7 @@ use praline_chain::accounts::DevAccount;
 use praline_chain::l2::Family;
 use praline_chain::spec::{
     AnvilGenesis, ChainSpec, DevOptions, EvmLimits, ForkSchedule, GenesisAccount, GenesisFile,
-    GenesisSource, GenesisSpec, Hardfork, MiningMode, PRICE_BUMP_PERCENT,
+    GenesisSpec, Hardfork, LocalOptions, MiningMode, PRICE_BUMP_PERCENT,
 };
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -45,13 +45,13 @@ pub(super) fn resolve(file: &File, origins: &Provenance<'_>) -> Result<Resolved,
     } = reading;
     let section = &file.chain;
     if let Some(earlier) = earlier {
-        let mut spec =
-            resolve_from(Origin::Geth(Box::new(earlier)), file, &accounts, origins)?.spec;
-        let mut own = GenesisSource::default();
-        own.name.clone_from(&source.name);
-        own.has_hardforks = section.hardfork.is_none();
-        spec.local_mut().genesis_source = Some(Arc::new(own));
-        source.earlier = Some(spec);
+        let spec = resolve_from(Origin::Geth(Box::new(earlier)), file, &accounts, origins)?.spec;
+        let own = GenesisSource {
+            name: source.name.clone(),
+            has_hardforks: section.hardfork.is_none(),
+            ..GenesisSource::default()
+        };
+        source.earlier = Some((spec, Arc::new(own)));
     }
     source.has_hardforks = matches!(origin, Origin::Geth(_)) && section.hardfork.is_none();
     if matches!(&origin, Origin::Anvil(genesis, _) if genesis.chain_id.is_none())
@@ -182,6 +182,7 @@ fn resolve_with(
                 .map(|count| count as usize),
         },
         dev: dev_options(section, mining, origins)?,
+        local: LocalOptions::default(),
     };
     Ok(Resolved {
         genesis_source: None,

@@ -13,7 +13,7 @@ pub(crate) fn sync_content(file: &File, path: &Path) -> io::Result<()> {
 }
 
 /// Makes the name of the file or directory at `path` durable.
-pub fn sync_name(path: &Path) -> io::Result<()> {
+pub(crate) fn sync_name(path: &Path) -> io::Result<()> {
     // Other systems cannot open a directory.
     if cfg!(unix) && !is_volatile(path) {
         let dir = path

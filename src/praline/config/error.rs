@@ -6,7 +6,7 @@ use std::{fmt, io, path::PathBuf};
 
 /// The location of an invalid value.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Place {
+pub(crate) enum Place {
     /// A line of the file. The dotted key may be empty for invalid TOML.
     Line {
         /// The file.
@@ -32,7 +32,7 @@ impl fmt::Display for Place {
 
 /// Why a config cannot be used.
 #[derive(Debug, thiserror::Error)]
-pub enum ConfigError {
+pub(crate) enum ConfigError {
     /// The file cannot be read.
     #[error("cannot read the config `{}`: {source}; check the path given with `--config`", path.display())]
     Read {
@@ -85,7 +85,7 @@ pub enum ConfigError {
 /// The problem of a value.
 #[derive(Debug, thiserror::Error)]
 #[allow(missing_docs)] // each message explains its variant
-pub enum Problem {
+pub(crate) enum Problem {
     #[error("{0}")]
     Syntax(String),
     #[error("there is no such key; {0}")]

@@ -6,11 +6,11 @@ use std::{fmt, str::FromStr};
 
 /// An amount in ether, stored in wei.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Ether(pub U256);
+pub(crate) struct Ether(pub U256);
 
 impl Ether {
     /// Creates an amount of whole ether.
-    pub fn whole(ether: u64) -> Self {
+    pub(crate) fn whole(ether: u64) -> Self {
         Self(U256::from(ether) * U256::from(10).pow(U256::from(18)))
     }
 }
@@ -20,7 +20,7 @@ impl Ether {
 #[error(
     "`{0}` is not an amount of ether; write for example 10000 or 0.5, with at most 18 decimals"
 )]
-pub struct NotEther(String);
+pub(crate) struct NotEther(String);
 
 impl FromStr for Ether {
     type Err = NotEther;

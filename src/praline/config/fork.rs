@@ -151,15 +151,15 @@ pub(crate) fn block_of(text: &str) -> Result<String, String> {
 
 /// The upstream network of a new chain.
 #[derive(Clone, Debug, Default)]
-pub struct ForkConfig {
+pub(crate) struct ForkConfig {
     /// The URL; none: the chain is not a fork, or another member has the URL.
-    pub urls: Vec<UpstreamUrl>,
+    pub(crate) urls: Vec<UpstreamUrl>,
     /// Whether upstream requests are forbidden.
-    pub offline: bool,
+    pub(crate) offline: bool,
     /// The block, and overrides of the chain spec.
-    pub target: ForkTarget,
+    pub(crate) target: ForkTarget,
     /// The options of requests.
-    pub options: Options,
+    pub(crate) options: Options,
 }
 
 /// Joins the parts of headers. A comma without a following name belongs to the value.

@@ -1,7 +1,7 @@
 //! Decides what a genesis file means: the whole chain as for geth, or accounts on a dev chain as for anvil.
 
 use super::{
-    ClusterConfig,
+    Config,
     document::Key,
     error::{ConfigError, Problem},
     file::{File, GenesisAs},
@@ -9,15 +9,29 @@ use super::{
 };
 use praline_chain::{
     accounts::DevAccount,
-    spec::{AnvilGenesis, GenesisFile, GenesisFileError, GenesisJson, GenesisSource, LocalOptions},
+    spec::{AnvilGenesis, ChainSpec, GenesisFile, GenesisFileError, GenesisJson},
 };
 use praline_rpc::Like;
+use std::sync::Arc;
 
 /// The chain id that anvil gives a file without one.
 pub(super) const ANVIL_CHAIN_ID: u64 = 1;
 
 /// The words of the warnings that also concern a fork, which takes only the file's accounts.
 const ACCOUNTS_IGNORED: &str = "so its accounts are ignored";
+
+/// What a config has made of its genesis file.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct GenesisSource {
+    /// The file's name, for messages.
+    pub(crate) name: String,
+    /// Whether the hardforks are the file's.
+    pub(crate) has_hardforks: bool,
+    /// What the user may not expect of this reading.
+    pub(crate) warnings: Vec<String>,
+    /// What version 0.2.0 made of the same config, if that is another chain.
+    pub(crate) earlier: Option<(ChainSpec, Arc<Self>)>,
+}
 
 /// Keys that a reading may skip, and the flag that has their effect.
 const FLAGS_FOR_KEYS: [(&str, &str); 8] = [
@@ -160,11 +174,11 @@ fn as_anvil(json: &GenesisJson) -> Result<Origin, String> {
 }
 
 /// Returns what the user may not expect of the genesis file.
-pub(super) fn warnings(config: &ClusterConfig, local: &LocalOptions) -> Vec<String> {
+pub(super) fn warnings(config: &Config) -> Vec<String> {
     let spec = &config.chain;
     // A fork takes only the file's accounts, and funds the dev accounts itself.
     let is_fork = !config.fork.urls.is_empty() || config.files.fork_facts.is_some();
-    let Some(source) = local.genesis_source.as_ref() else {
+    let Some(source) = config.genesis_source.as_ref() else {
         return Vec::new();
     };
     let mut warnings = source.warnings.clone();

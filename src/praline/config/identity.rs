@@ -4,7 +4,7 @@
 //! digits, with access for its owner (mode 0600).
 
 use super::{
-    ClusterConfig, MemberConfig,
+    Config, MemberConfig,
     error::{ConfigError, Problem},
     open_private,
 };
@@ -22,7 +22,7 @@ const KEY_FILE_BYTES_MAX: u64 = 4096;
 
 /// Where a member's secret key is stored.
 #[derive(Clone, Debug)]
-pub enum SecretSource {
+pub(crate) enum SecretSource {
     /// In the config, which makes it public. This is for demonstrations.
     InFile(SigningKey),
     /// In a file that is read at the start of the member.
@@ -33,9 +33,9 @@ pub enum SecretSource {
     Elsewhere,
 }
 
-impl ClusterConfig {
+impl Config {
     /// Returns the secret key of a member that runs in this process; reads its key file.
-    pub fn secret_key(&self, member: &MemberConfig) -> Result<SigningKey, ConfigError> {
+    pub(crate) fn secret_key(&self, member: &MemberConfig) -> Result<SigningKey, ConfigError> {
         match &member.secret {
             SecretSource::InFile(key) | SecretSource::Generated(key) => Ok(key.clone()),
             SecretSource::KeyFile(path) => read_key_file(path)
@@ -54,12 +54,12 @@ impl ClusterConfig {
 }
 
 /// Returns the public half of a secret key.
-pub fn public_key_of(key: &SigningKey) -> PublicKey {
+pub(crate) fn public_key_of(key: &SigningKey) -> PublicKey {
     PublicKey(key.verifying_key().to_bytes())
 }
 
 /// Reads a public key: 64 hex digits.
-pub fn parse_public_key(text: &str) -> Result<PublicKey, Problem> {
+pub(crate) fn parse_public_key(text: &str) -> Result<PublicKey, Problem> {
     let digits = text.strip_prefix("0x").unwrap_or(text);
     if digits.chars().count() != 64 {
         return Err(Problem::PublicKeyLength(digits.chars().count()));
@@ -71,7 +71,7 @@ pub fn parse_public_key(text: &str) -> Result<PublicKey, Problem> {
 }
 
 /// Reads a secret key: 128 hex digits (seed and public key) or 64 (the seed). Messages never repeat it.
-pub fn parse_secret_key(text: &str) -> Result<SigningKey, Problem> {
+pub(crate) fn parse_secret_key(text: &str) -> Result<SigningKey, Problem> {
     let text = text.trim();
     let digits = text.strip_prefix("0x").unwrap_or(text);
     let refuse_digits = |_| Problem::SecretHex;
@@ -104,7 +104,7 @@ pub(super) fn check_pair(secret: &SigningKey, public: PublicKey) -> Result<(), P
 }
 
 /// Reads a key file, which only its owner may be able to read.
-pub fn read_key_file(path: &Path) -> Result<SigningKey, Problem> {
+pub(crate) fn read_key_file(path: &Path) -> Result<SigningKey, Problem> {
     let file = File::open(path).map_err(Problem::KeyFileRead)?;
     check_mode(&file)?;
     let text = super::text::read_from(file, KEY_FILE_BYTES_MAX).map_err(Problem::KeyFileRead)?;
@@ -112,7 +112,7 @@ pub fn read_key_file(path: &Path) -> Result<SigningKey, Problem> {
 }
 
 /// Writes a new key file with mode 0600. An existing file is an error.
-pub fn write_key_file(path: &Path, key: &SigningKey) -> io::Result<()> {
+pub(crate) fn write_key_file(path: &Path, key: &SigningKey) -> io::Result<()> {
     let mut file = open_private(File::options().write(true).create_new(true), path)?;
     let written = writeln!(file, "{}", hex::encode(key.to_keypair_bytes()));
     if let Err(error) = written.and_then(|()| super::sync_content(&file, path)) {

@@ -1,7 +1,7 @@
 //! Checks the members of a cluster: names, addresses and keys must be unique.
 
 use super::{
-    ClusterConfig, MEMBERS_MAX, MemberConfig,
+    Config, MEMBERS_MAX, MemberConfig,
     document::Key,
     error::{ConfigError, Place, Problem},
     file::MemberSection,
@@ -24,10 +24,10 @@ pub(super) fn port_of(address: &str) -> u16 {
     split_address(address).map_or(0, |(_, port)| port)
 }
 
-impl ClusterConfig {
+impl Config {
     /// Assigns the ports `port`, `port` + 1, … to the members' servers; 0 lets the system choose. Peer ports are free
     /// ones, so that clusters never share them.
-    pub fn listen_from(&mut self, port: u16) -> Result<(), ConfigError> {
+    pub(crate) fn listen_from(&mut self, port: u16) -> Result<(), ConfigError> {
         let members = self.members.len();
         for (index, member) in self.members.iter_mut().enumerate() {
             let step = if port == 0 { 0 } else { index as u16 };
@@ -42,7 +42,7 @@ impl ClusterConfig {
     }
 
     /// Turns the last `count` tab members into native ones, with consecutive local ports from the given ones.
-    pub fn run_natively(&mut self, count: usize, peer_port: u16, rpc_port: u16) {
+    pub(crate) fn run_natively(&mut self, count: usize, peer_port: u16, rpc_port: u16) {
         let tabs = self
             .members
             .iter_mut()
@@ -55,14 +55,14 @@ impl ClusterConfig {
     }
 
     /// Sets the relay's port for tabs.
-    pub fn set_relay_port(&mut self, port: u16) {
+    pub(crate) fn set_relay_port(&mut self, port: u16) {
         for member in self.members.iter_mut().filter(|member| member.is_tab()) {
             member.member.peer_address = with_port(&member.member.peer_address, port);
         }
     }
 
     /// Replaces the members with `node1`, `node2`, … on this machine, with these ed25519 secret keys.
-    pub fn set_members(&mut self, secrets: &[[u8; 32]]) {
+    pub(crate) fn set_members(&mut self, secrets: &[[u8; 32]]) {
         let members = secrets.iter().zip(1..).map(|(secret, id)| {
             let key = SigningKey::from_bytes(secret);
             MemberConfig {
@@ -83,7 +83,7 @@ impl ClusterConfig {
 
 impl MemberConfig {
     /// Returns whether the member runs in a browser tab, behind the relay.
-    pub fn is_tab(&self) -> bool {
+    pub(crate) fn is_tab(&self) -> bool {
         self.member.peer_address.starts_with(RELAY_PREFIX)
     }
 }

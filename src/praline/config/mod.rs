@@ -4,7 +4,7 @@
 //! (`settings`). An error is one line that names the file, the line and the key, or the flag.
 //!
 //! *Invariants.* Only the config file and key files are opened here; there are no sockets, no clock and no randomness.
-//! A [`ClusterConfig`] is always consistent, as far as this can be checked without a start.
+//! A [`Config`] is always consistent, as far as this can be checked without a start.
 
 mod accounts;
 mod chain;
@@ -17,9 +17,9 @@ mod file;
 mod fork;
 mod genesis;
 mod identity;
+mod load;
 mod members;
 mod original;
-mod own;
 mod own_keys;
 pub(crate) mod owners;
 mod process;
@@ -32,26 +32,30 @@ mod values;
 mod tests;
 
 pub(crate) use durable::sync_content;
-pub use durable::sync_name;
-pub use error::{ConfigError, Place, Problem};
-pub use ether::Ether;
-pub use fork::ForkConfig;
+pub(crate) use durable::sync_name;
+pub(crate) use error::{ConfigError, Place, Problem};
+pub(crate) use ether::Ether;
+pub(crate) use fork::ForkConfig;
 pub(crate) use fork::block_of;
-pub use identity::{
-    SecretSource, parse_public_key, parse_secret_key, public_key_of, read_key_file, write_key_file,
+pub(crate) use genesis::GenesisSource;
+pub(crate) use identity::{
+    SecretSource, parse_public_key, public_key_of, read_key_file, write_key_file,
 };
-pub(crate) use own::Config;
 pub(crate) use own_keys::{OwnKeys, is_published, is_well_known};
-pub use praline_output::{append_private, create_private, open_private};
-pub use praline_replica::Reads;
-pub use praline_rpc::ServerConfig;
-pub use process::{ColorChoice, DisplayConfig, FilesConfig, ProcessConfig};
-pub use settings::Settings;
+pub(crate) use praline_output::{create_private, open_private};
+pub(crate) use praline_replica::Reads;
+pub(crate) use praline_rpc::ServerConfig;
+pub(crate) use process::{DisplayConfig, FilesConfig, ProcessConfig};
+pub(crate) use settings::Settings;
 
 use alloy::primitives::{B256, keccak256};
-use praline_chain::spec::{ChainSpec, Hardfork, LocalOptions};
-use praline_rpc::{Listen, RpcConfig};
-use praline_types::{Member, MemberId, PublicKey, is_loopback, majority, split_address};
+use chains::ChainsConfig;
+use praline_chain::{
+    pruning::{HistoryOptions, Window},
+    spec::{ChainSpec, LocalOptions},
+};
+use praline_rpc::{Listen, Measures, RpcConfig};
+use praline_types::{Member, MemberId, PublicKey, is_loopback, split_address};
 use std::{
     collections::BTreeMap,
     net::{IpAddr, Ipv4Addr, SocketAddr},
@@ -60,47 +64,48 @@ use std::{
 };
 
 /// The default config, relative to the current directory.
-pub const DEFAULT_CONFIG_PATH: &str = "chain-config/cluster.toml";
+pub(crate) const DEFAULT_CONFIG_PATH: &str = "chain-config/cluster.toml";
 
 /// The same config, built into the program.
-pub const BUILTIN_CONFIG: &str = include_str!("../../../chain-config/cluster.toml");
+pub(crate) const BUILTIN_CONFIG: &str = include_str!("../../../chain-config/cluster.toml");
 
 /// The largest number of members. The cost of a write grows with it, and five members survive two losses.
-pub const MEMBERS_MAX: usize = 15;
+pub(crate) const MEMBERS_MAX: usize = 15;
 
 /// The meaning of `genesis_timestamp = "start"` for members in separate processes: 2026-01-01T00:00:00Z.
 ///
 /// The members must agree on the genesis block before they can communicate, also after a loss of data. So the time
 /// cannot come from a clock.
-pub const SEPARATE_GENESIS_TIMESTAMP: u64 = 1_767_225_600;
+pub(crate) const SEPARATE_GENESIS_TIMESTAMP: u64 = 1_767_225_600;
 
 /// Timing of the consensus.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Timing {
+#[expect(clippy::struct_field_names, reason = "the keys of the config")]
+pub(crate) struct Timing {
     /// Milliseconds between a leader's heartbeats.
-    pub heartbeat_interval_ms: u64,
+    pub(crate) heartbeat_interval_ms: u64,
     /// The shortest time without a leader before an election, milliseconds.
-    pub election_timeout_min_ms: u64,
+    pub(crate) election_timeout_min_ms: u64,
     /// The longest such time, milliseconds.
-    pub election_timeout_max_ms: u64,
+    pub(crate) election_timeout_max_ms: u64,
     /// The time limit of writes and linearizable reads without a leader, milliseconds.
-    pub write_timeout_ms: u64,
+    pub(crate) write_timeout_ms: u64,
 }
 
 /// Where the data is stored.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct StorageConfig {
+pub(crate) struct StorageConfig {
     /// The parent of the members' directories; `None`: the default of the command.
-    pub data_dir: Option<PathBuf>,
+    pub(crate) data_dir: Option<PathBuf>,
     /// Whether all data stays in memory, if one process runs all members.
-    pub ephemeral: bool,
+    pub(crate) ephemeral: bool,
     /// The number of log entries between two snapshots. Older entries are purged.
-    pub snapshot_interval_entries: u64,
+    pub(crate) snapshot_interval_entries: u64,
 }
 
 /// The time of the genesis block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum GenesisTime {
+pub(crate) enum GenesisTime {
     /// Unix seconds.
     Fixed(u64),
     /// The first start of the cluster, if one process runs all members; see [`SEPARATE_GENESIS_TIMESTAMP`].
@@ -109,92 +114,103 @@ pub enum GenesisTime {
 
 /// The mnemonic of the dev accounts.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Wallet {
+pub(crate) struct Wallet {
     /// The BIP-39 mnemonic.
-    pub mnemonic: String,
+    pub(crate) mnemonic: String,
     /// The BIP-32 path, without the account's index at the end.
-    pub derivation_path: String,
+    pub(crate) derivation_path: String,
 }
 
 /// A member, with the settings of its own process.
 #[derive(Clone, Debug)]
-pub struct MemberConfig {
+pub(crate) struct MemberConfig {
     /// The id: the position in the file, from 1, or the id of a later member.
-    pub id: MemberId,
+    pub(crate) id: MemberId,
     /// The public properties.
-    pub member: Member,
+    pub(crate) member: Member,
     /// Where the secret key is stored.
-    pub secret: SecretSource,
+    pub(crate) secret: SecretSource,
 }
 
 /// The settings with which an existing chain began.
 #[derive(Clone, Debug)]
-pub struct Resumed {
-    /// The [`ClusterConfig::cluster_id`] at that time.
-    pub config_id: B256,
+pub(crate) struct Resumed {
+    /// The [`Config::cluster_id`] at that time.
+    pub(crate) config_id: B256,
     /// The chain spec for executing log entries.
-    pub rules: Arc<ChainSpec>,
+    pub(crate) rules: Arc<ChainSpec>,
 }
 
 /// The checked settings of a cluster.
-#[derive(Clone, Debug)]
-pub struct ClusterConfig {
+#[derive(Clone, derive_more::Debug)]
+pub(crate) struct Config {
     /// The file, if there is one.
-    pub file: Option<PathBuf>,
+    pub(crate) file: Option<PathBuf>,
     /// The members by id. For a member that was added later, these are the members at that time.
-    pub members: Vec<MemberConfig>,
+    pub(crate) members: Vec<MemberConfig>,
     /// The digest of the initial members, for a member that was added later. Others compute it.
-    pub founders: Option<B256>,
+    pub(crate) founders: Option<B256>,
     /// The initial chain spec as JSON, for a member that was added after a change of the config.
-    pub first_rules: Option<String>,
-    /// The chain spec. Its genesis timestamp is final after [`ClusterConfig::settle_genesis_time`].
-    pub chain: ChainSpec,
+    pub(crate) first_rules: Option<String>,
+    /// The chain spec. Its genesis timestamp is final after [`Config::settle_genesis_time`].
+    pub(crate) chain: ChainSpec,
     /// The initial settings of an existing chain.
-    pub resumed: Option<Resumed>,
+    pub(crate) resumed: Option<Resumed>,
     /// The source of the genesis timestamp.
-    pub genesis_time: GenesisTime,
+    pub(crate) genesis_time: GenesisTime,
     /// The mnemonic of the dev accounts, if there is one.
-    pub wallet: Option<Wallet>,
+    pub(crate) wallet: Option<Wallet>,
     /// Timing of the consensus.
-    pub timing: Timing,
+    pub(crate) timing: Timing,
     /// Whether a majority of the initial members may start a new cluster. Otherwise all of them must run.
-    pub bootstrap_majority: bool,
+    pub(crate) bootstrap_majority: bool,
     /// The consistency of reads.
-    pub reads: Reads,
+    pub(crate) reads: Reads,
     /// The upstream network of a new chain.
-    pub fork: ForkConfig,
+    pub(crate) fork: ForkConfig,
     /// The settings of RPC servers.
-    pub server: ServerConfig,
+    pub(crate) server: ServerConfig,
     /// The address of this machine for peers.
-    pub peer_host: IpAddr,
+    pub(crate) peer_host: IpAddr,
     /// The settings of storage.
-    pub storage: StorageConfig,
+    pub(crate) storage: StorageConfig,
     /// The files beside the data.
-    pub files: FilesConfig,
+    pub(crate) files: FilesConfig,
     /// The settings of the output.
-    pub display: DisplayConfig,
+    pub(crate) display: DisplayConfig,
     /// The settings of the process.
-    pub process: ProcessConfig,
+    pub(crate) process: ProcessConfig,
+    /// The settings of this node that its chain needs.
+    pub(crate) local: LocalOptions,
+    /// The genesis file, if there is one.
+    pub(crate) genesis_source: Option<Arc<GenesisSource>>,
+    /// The history that this node keeps as the leader.
+    pub(crate) history: HistoryOptions,
+    pub(crate) measures: Measures,
+    /// The named chains, and the networks that they may fork.
+    pub(crate) chains: ChainsConfig,
+    /// The indexes of the dev accounts that `--lock` locks.
+    pub(crate) locked_accounts: Vec<usize>,
+    /// The keys that are not meant for tests.
+    pub(crate) own_keys: OwnKeys,
+    /// The keys that the file and the flags set, without any default.
+    #[debug(skip)]
+    written: Arc<toml::Table>,
+    /// The windows of history that flags set, each with the file's own value.
+    pub(crate) replaced_windows: Vec<(&'static str, Option<Window>)>,
+    /// Whether a stored chain keeps the real clock, although the config asks for another one.
+    pub(crate) keeps_real_clock: bool,
+    /// Whether the chain takes the rules that the config does not name from its first dump.
+    pub(crate) has_dumped_rules: bool,
+    /// The address of the gateway that this process serves.
+    pub(crate) gateway: Option<SocketAddr>,
 }
 
-impl ClusterConfig {
-    /// Reads a file, applies the flags and checks the result.
-    pub fn load(path: &Path, settings: &Settings) -> Result<Self, ConfigError> {
-        Config::load(path, settings).map(Self::from)
-    }
-
-    /// Does the same for a text. Relative paths start at the directory of `path`.
-    pub fn parse(
-        text: &str,
-        path: Option<&Path>,
-        settings: &Settings,
-    ) -> Result<Self, ConfigError> {
-        Config::parse(text, path, settings).map(Self::from)
-    }
-
+impl Config {
     /// Creates a cluster without a file: a member for each of these ed25519 secret keys, with RPC ports from `port` on
     /// (0: the system chooses).
-    pub fn generate(
+    #[cfg(test)]
+    pub(crate) fn generate(
         secrets: &[[u8; 32]],
         port: u16,
         settings: &Settings,
@@ -206,19 +222,19 @@ impl ClusterConfig {
     }
 
     /// Returns a member by its number.
-    pub fn member(&self, id: MemberId) -> Option<&MemberConfig> {
+    pub(crate) fn member(&self, id: MemberId) -> Option<&MemberConfig> {
         self.members.iter().find(|member| member.id == id)
     }
 
     /// Returns a member by its name.
-    pub fn member_named(&self, name: &str) -> Option<&MemberConfig> {
+    pub(crate) fn member_named(&self, name: &str) -> Option<&MemberConfig> {
         self.members
             .iter()
             .find(|member| member.member.name == name)
     }
 
     /// Returns the members as the consensus needs them.
-    pub fn membership(&self) -> BTreeMap<MemberId, Member> {
+    pub(crate) fn membership(&self) -> BTreeMap<MemberId, Member> {
         self.members
             .iter()
             .map(|member| (member.id, member.member.clone()))
@@ -230,20 +246,15 @@ impl ClusterConfig {
         !self.fork.urls.is_empty() || self.files.fork_facts.is_some()
     }
 
-    /// Returns the size of a majority.
-    pub fn quorum(&self) -> usize {
-        majority(self.members.len())
-    }
-
     /// Returns whether all members have loopback addresses.
-    pub fn is_on_one_machine(&self) -> bool {
+    pub(crate) fn is_on_one_machine(&self) -> bool {
         self.members
             .iter()
             .all(|member| is_loopback(&member.member.peer_address))
     }
 
     /// Returns the address of a member's RPC server.
-    pub fn rpc_bind(&self, member: &MemberConfig) -> SocketAddr {
+    pub(crate) fn rpc_bind(&self, member: &MemberConfig) -> SocketAddr {
         let host = self.server.host.first().copied();
         SocketAddr::new(
             host.unwrap_or(Ipv4Addr::LOCALHOST.into()),
@@ -252,14 +263,14 @@ impl ClusterConfig {
     }
 
     /// Creates the config of a member's server.
-    pub fn serve_on(&self, listen: Listen) -> RpcConfig {
+    pub(crate) fn serve_on(&self, listen: Listen) -> RpcConfig {
         let addresses = self.members.iter().map(|entry| &entry.member.rpc_address);
         let own = addresses.filter_map(|address| Some(split_address(address)?.0.to_owned()));
         self.server.serve_on(listen, own.chain(machine_names()))
     }
 
     /// Returns the IPC path of a member, if the config has one.
-    pub fn ipc_path(&self, member: &MemberConfig) -> Option<PathBuf> {
+    pub(crate) fn ipc_path(&self, member: &MemberConfig) -> Option<PathBuf> {
         let first = self.server.ipc.as_ref()?;
         if member.id == 1 {
             return Some(first.clone());
@@ -272,7 +283,7 @@ impl ClusterConfig {
     }
 
     /// Returns the address at which a member listens for peers.
-    pub fn peer_bind(&self, member: &MemberConfig) -> SocketAddr {
+    pub(crate) fn peer_bind(&self, member: &MemberConfig) -> SocketAddr {
         SocketAddr::new(
             self.peer_host,
             members::port_of(&member.member.peer_address),
@@ -280,7 +291,7 @@ impl ClusterConfig {
     }
 
     /// Sets the genesis time, if the config leaves it open.
-    pub fn settle_genesis_time(&mut self, start_timestamp: u64) {
+    pub(crate) fn settle_genesis_time(&mut self, start_timestamp: u64) {
         if self.genesis_time == GenesisTime::Start {
             self.chain.genesis.timestamp = start_timestamp;
         }
@@ -289,7 +300,7 @@ impl ClusterConfig {
     /// Returns a digest of the settings that all members share: the chain spec, and the names and keys of the
     /// initial members, in order. Nodes with different digests refuse each other. Addresses, timing and server limits
     /// may differ. Later members are in the log, not in the digest.
-    pub fn cluster_id(&self) -> B256 {
+    pub(crate) fn cluster_id(&self) -> B256 {
         let resumed = self.resumed.as_ref();
         resumed.map_or_else(
             || self.digest_with(&self.chain),
@@ -297,13 +308,13 @@ impl ClusterConfig {
         )
     }
 
-    /// Returns the [`ClusterConfig::cluster_id`] of these members for a chain that begins with `rules`.
-    pub fn digest_with(&self, rules: &ChainSpec) -> B256 {
+    /// Returns the [`Config::cluster_id`] of these members for a chain that begins with `rules`.
+    pub(crate) fn digest_with(&self, rules: &ChainSpec) -> B256 {
         digest(&("praline cluster 2", rules, self.initial_members_digest()))
     }
 
     /// Returns the chain spec for executing log entries.
-    pub fn rules(&self) -> Arc<ChainSpec> {
+    pub(crate) fn rules(&self) -> Arc<ChainSpec> {
         let resumed = self.resumed.as_ref();
         resumed.map_or_else(
             || Arc::new(self.chain.clone()),
@@ -312,7 +323,7 @@ impl ClusterConfig {
     }
 
     /// Returns a digest of the initial members' names and keys, in order.
-    pub fn initial_members_digest(&self) -> B256 {
+    pub(crate) fn initial_members_digest(&self) -> B256 {
         self.founders.unwrap_or_else(|| {
             let members: Vec<(&str, &PublicKey)> = self
                 .members
@@ -323,59 +334,8 @@ impl ClusterConfig {
         })
     }
 
-    /// Returns warnings for the user, to be shown before the start.
-    pub fn warnings(&self) -> Vec<String> {
-        self.warnings_with(self.chain.local())
-    }
-
-    fn warnings_with(&self, local: &LocalOptions) -> Vec<String> {
-        let mut members = self.members.iter();
-        let is_exposed = members.any(|member| matches!(member.secret, SecretSource::InFile(_)));
-        let is_private = self.is_on_one_machine() && self.peer_host.is_loopback();
-        let mut warnings = Vec::new();
-        // The key of a single node needs no protection, because there are no peers.
-        if is_exposed && !is_private && self.members.len() > 1 {
-            warnings.push(
-                "the config shows the secret keys of this cluster; create private ones with `praline keys --out FILE`"
-                    .to_owned(),
-            );
-        }
-        // Tabs connect through the relay, which is local.
-        let is_elsewhere =
-            |entry: &MemberConfig| !entry.is_tab() && !is_loopback(&entry.member.peer_address);
-        if self.members.iter().any(is_elsewhere) && self.peer_host.is_loopback() {
-            warnings.push(format!(
-                "members of {} are on other machines, but this node listens for peers at {} alone: set `host` in \
-                 `[peers]` or pass `--peer-host 0.0.0.0`",
-                self.name(),
-                self.peer_host,
-            ));
-        }
-        if self
-            .rules()
-            .forks
-            .activation(Hardfork::AmsterdamDraft)
-            .is_some()
-        {
-            warnings.push(
-                "this chain began with a draft of `amsterdam` and keeps its rules: no access lists, slot numbers or \
-                 reservoir of state gas (EIP-7928, 7843, 8037); start a new chain for the final ones"
-                    .to_owned(),
-            );
-        }
-        warnings.extend(genesis::warnings(self, local));
-        if local.history.ignores_anvil() {
-            warnings.push(
-                "`--prune-history` and `--transaction-block-keeper` delete nothing, because an earlier version may have \
-                 begun this chain; `--keep-history` prunes it"
-                    .to_owned(),
-            );
-        }
-        warnings
-    }
-
     /// Returns the command that starts one more member.
-    pub fn node_command(&self) -> String {
+    pub(crate) fn node_command(&self) -> String {
         match &self.file {
             Some(path) if path != Path::new(DEFAULT_CONFIG_PATH) => {
                 format!("praline node --config {}", path.display())
@@ -385,7 +345,7 @@ impl ClusterConfig {
     }
 
     /// Returns the config's name for messages.
-    pub fn name(&self) -> String {
+    pub(crate) fn name(&self) -> String {
         match &self.file {
             Some(path) => format!("`{}`", path.display()),
             None if self.file_or_builtin() => "the built-in config".to_owned(),

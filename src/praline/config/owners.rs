@@ -134,7 +134,7 @@ impl Config {
             .map(|(table, name, ..)| setting_of(table, name))
             .collect();
         let mut asked = self.chain.clone();
-        asked.local_mut().shares_seconds = self.local.shares_seconds;
+        asked.local.shares_seconds = self.local.shares_seconds;
         let mut config = Declaration::default();
         (config.mentioned, config.defaults) = spec::values_of(&asked)
             .into_iter()
@@ -162,12 +162,12 @@ impl Config {
 
     /// Returns the settings that bound what the cluster keeps; `null` for one without a value.
     fn retention_settings(&self) -> Values {
-        let (kept, chains) = (self.local.history.kept(), &self.chains);
+        let (kept, chains) = (self.history.kept(), &self.chains);
         let values = [
             (names::KEEP_BLOCKS, window_json(kept.blocks)),
             (names::KEEP_STATES, window_json(kept.states)),
             (names::KEEP_TRANSACTIONS, window_json(kept.transactions)),
-            (names::PRUNE_WAIT, json!(self.local.history.wait_seconds)),
+            (names::PRUNE_WAIT, json!(self.history.wait_seconds)),
             (names::CHAINS_MAX, json!(chains.count_max)),
             (names::CHAIN_BYTES_MAX, json!(chains.bytes_max)),
             (names::CHAINS_DISK_BYTES_MAX, json!(chains.disk_bytes_max)),

@@ -3,7 +3,7 @@
 //!
 //! *Invariant.* These settings do not affect the chain spec, so the cluster's digest does not cover them.
 
-pub use praline_output::ColorChoice;
+pub(crate) use praline_output::ColorChoice;
 use serde::Deserialize;
 use std::{num::NonZeroU64, path::PathBuf};
 
@@ -11,25 +11,25 @@ use std::{num::NonZeroU64, path::PathBuf};
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 #[allow(clippy::struct_excessive_bools)] // independent switches
-pub struct DisplayConfig {
+pub(crate) struct DisplayConfig {
     /// Whether nothing is printed.
-    pub quiet: bool,
+    pub(crate) quiet: bool,
     /// Whether each line is a JSON object.
-    pub json: bool,
+    pub(crate) json: bool,
     /// The number of `-v` flags.
-    pub verbosity: u8,
+    pub(crate) verbosity: u8,
     /// The use of colours.
-    pub color: ColorChoice,
+    pub(crate) color: ColorChoice,
     /// Whether traces of transactions and calls are printed.
-    pub print_traces: bool,
+    pub(crate) print_traces: bool,
     /// Whether `console.log` is printed.
-    pub console_log: bool,
+    pub(crate) console_log: bool,
     /// Whether parameters and results of requests are printed.
-    pub log_bodies: bool,
+    pub(crate) log_bodies: bool,
     /// Whether each instruction of transactions is printed.
-    pub log_opcodes: bool,
+    pub(crate) log_opcodes: bool,
     /// A file that receives the same output.
-    pub log_file: Option<PathBuf>,
+    pub(crate) log_file: Option<PathBuf>,
 }
 
 impl Default for DisplayConfig {
@@ -51,33 +51,33 @@ impl Default for DisplayConfig {
 /// The files that are read at the start, or written during the run or at its end.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
-pub struct FilesConfig {
+pub(crate) struct FilesConfig {
     /// A dump that is loaded if it exists, and written after each change. The two settings below take precedence.
-    pub state: Option<PathBuf>,
+    pub(crate) state: Option<PathBuf>,
     /// A dump that is loaded at the start.
-    pub load_state: Option<PathBuf>,
+    pub(crate) load_state: Option<PathBuf>,
     /// A dump that is written at the end.
-    pub dump_state: Option<PathBuf>,
+    pub(crate) dump_state: Option<PathBuf>,
     /// The interval at which the dump is written, too.
-    pub state_interval_seconds: Option<NonZeroU64>,
+    pub(crate) state_interval_seconds: Option<NonZeroU64>,
     /// Whether dumps have the state after every block.
-    pub preserve_historical_states: bool,
+    pub(crate) preserve_historical_states: bool,
     /// The facts of a fork. The file is loaded if it exists, and written at the end.
-    pub fork_facts: Option<PathBuf>,
+    pub(crate) fork_facts: Option<PathBuf>,
     /// RLP blocks that are imported at the start.
-    pub import_chain: Option<PathBuf>,
+    pub(crate) import_chain: Option<PathBuf>,
     /// The file for accounts, keys and addresses in anvil's form.
-    pub config_out: Option<PathBuf>,
+    pub(crate) config_out: Option<PathBuf>,
     /// The file for accounts and keys in ganache's form.
-    pub account_keys: Option<PathBuf>,
+    pub(crate) account_keys: Option<PathBuf>,
     /// A project, or a directory of a compiler's artifacts. An empty path means none.
-    pub artifacts: Option<PathBuf>,
+    pub(crate) artifacts: Option<PathBuf>,
 }
 
 /// The settings of the process itself.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
-pub struct ProcessConfig {
+pub(crate) struct ProcessConfig {
     /// The number of threads for requests; 0: one for each core; `None`: two for each core.
-    pub threads: Option<usize>,
+    pub(crate) threads: Option<usize>,
 }

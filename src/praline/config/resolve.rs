@@ -1,8 +1,8 @@
 //! Converts a file to a checked config. The checks here need more than one value.
 
 use super::{
-    BUILTIN_CONFIG, ClusterConfig, Config, ConfigError, MemberConfig, OwnKeys, Problem, Settings,
-    StorageConfig, Timing, accounts, chain, chains,
+    BUILTIN_CONFIG, Config, ConfigError, MemberConfig, OwnKeys, Problem, Settings, StorageConfig,
+    Timing, accounts, chain, chains,
     document::{Document, Key},
     file::{ClusterSection, File, MeasureSection, MemberSection, StorageSection},
     members,
@@ -12,10 +12,10 @@ use super::{
 use alloy::primitives::B256;
 use praline_chain::{
     pruning::{HistoryOptions, KeepHistory, Window},
-    spec::{LocalOptions, Measures, habits::Habits},
+    spec::{LocalOptions, habits::Habits},
 };
 use praline_consensus::is_initial_member;
-use praline_rpc::parse_host;
+use praline_rpc::{Measures, parse_host};
 use praline_solidity::{Scope, check_included};
 use std::{path::Path, sync::Arc};
 
@@ -42,14 +42,14 @@ pub(super) fn resolve(
     let chains = chains::resolve(&file, &resolved.spec, &origins)?;
     let locked_accounts = accounts::locked(&file.chain, &resolved.spec);
     let own_keys = OwnKeys::of(&file, settings, &resolved);
-    let mut local = LocalOptions::default();
-    local.shares_seconds = Some(file.mining.share_timestamps);
-    local.genesis_source = resolved.genesis_source;
-    local.history = history(&file.storage);
-    local.habits = habits(&file, &written, &origins)?;
-    local.chosen_base_fee = chosen_base_fee(&file);
-    local.keeps_wallets = file.cluster.keep_wallets;
-    local.measures = measures(file.measure, &origins)?;
+    let local = LocalOptions {
+        shares_seconds: Some(file.mining.share_timestamps),
+        habits: habits(&file, &written, &origins)?,
+        chosen_base_fee: chosen_base_fee(&file),
+        keeps_wallets: file.cluster.keep_wallets,
+        ..LocalOptions::default()
+    };
+    let measures = measures(file.measure, &origins)?;
     let server = file.server;
     let persona = server.like.map(praline_rpc::Like::persona);
     if persona.is_some_and(|persona| persona.starts_like_ganache) {
@@ -67,7 +67,7 @@ pub(super) fn resolve(
         return Err(origins.invalid(key, Problem::TwoFailureStyles));
     }
     let peer_host = parse_host(file.peers.host.as_deref().unwrap_or("localhost"));
-    let cluster = Arc::new(ClusterConfig {
+    Ok(Config {
         file: path.map(Path::to_owned),
         members,
         founders,
@@ -83,13 +83,13 @@ pub(super) fn resolve(
         server,
         peer_host: peer_host
             .map_err(|message| origins.invalid(Key::of("peers", "host"), Problem::Type(message)))?,
+        history: history(&file.storage),
         storage: storage(file.storage, &origins)?,
         files: file.files,
         display: file.display,
         process: file.process,
-    });
-    Ok(Config {
-        cluster,
+        genesis_source: resolved.genesis_source,
+        measures,
         local,
         chains,
         locked_accounts,
@@ -201,24 +201,24 @@ pub(super) fn history(section: &StorageSection) -> HistoryOptions {
     let blocks = number(section.transaction_block_keeper).map(|count| count.max(1));
     // anvil counts the states before the newest one.
     let states = number(section.prune_history).map(|count| count.saturating_add(1));
-    let mut options = HistoryOptions::default();
-    options.keep = section.keep_history;
-    options.wait_seconds = number(section.prune_wait_seconds);
-    options.of_anvil = KeepHistory::new(blocks.map(Window::Blocks), states.map(Window::Blocks));
-    options
+    HistoryOptions {
+        keep: section.keep_history,
+        wait_seconds: number(section.prune_wait_seconds),
+        of_anvil: KeepHistory::new(blocks.map(Window::Blocks), states.map(Window::Blocks)),
+        ..HistoryOptions::default()
+    }
 }
 
 fn measures(section: MeasureSection, origins: &Provenance<'_>) -> Result<Measures, ConfigError> {
-    let mut measures = Measures::default();
-    measures.include = section.coverage_include.unwrap_or_default();
-    check_included(&measures.include).map_err(|message| {
+    let include = section.coverage_include.unwrap_or_default();
+    check_included(&include).map_err(|message| {
         origins.invalid(
             Key::of("measure", "coverage_include"),
             Problem::Type(message),
         )
     })?;
-    measures.exclude = section.exclude.unwrap_or_default();
-    let scope = Scope::default().excluding(&measures.exclude);
+    let exclude = section.exclude.unwrap_or_default();
+    let scope = Scope::default().excluding(&exclude);
     scope.map_err(|message| {
         origins.invalid(Key::of("measure", "exclude"), Problem::Type(message))
     })?;
@@ -227,9 +227,12 @@ fn measures(section: MeasureSection, origins: &Provenance<'_>) -> Result<Measure
         let problem = Problem::Type("the coverage is written to that file".to_owned());
         return Err(origins.invalid(Key::of("measure", "gas_report"), problem));
     }
-    measures.coverage = section.coverage;
-    measures.gas_report = section.gas_report;
-    Ok(measures)
+    Ok(Measures {
+        coverage: section.coverage,
+        include,
+        exclude,
+        gas_report: section.gas_report,
+    })
 }
 
 fn storage(

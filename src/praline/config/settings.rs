@@ -12,7 +12,7 @@ use toml::{Table, Value};
 
 /// The keys that flags and environment variables set. The last value of a key counts.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Settings(Vec<Setting>);
+pub(crate) struct Settings(Vec<Setting>);
 
 #[derive(Clone, Debug, PartialEq)]
 struct Setting {
@@ -60,7 +60,7 @@ const OF_GENESIS_FILE: [&str; 11] = [
 
 impl Settings {
     /// Sets a key (`chain.chain_id`), or removes it. Errors name the `flag`.
-    pub fn set(&mut self, key: &'static str, value: Option<Value>, flag: &'static str) {
+    pub(crate) fn set(&mut self, key: &'static str, value: Option<Value>, flag: &'static str) {
         let (table, name) = key.split_once('.').unwrap_or((key, ""));
         self.0.push(Setting {
             table,
@@ -79,13 +79,13 @@ impl Settings {
     }
 
     /// Removes a key from the file, and keeps the value that another flag or a variable gives it.
-    pub fn remove_from_file(&mut self, key: &'static str, flag: &'static str) {
+    pub(crate) fn remove_from_file(&mut self, key: &'static str, flag: &'static str) {
         self.set(key, None, flag);
         self.0.rotate_right(1);
     }
 
     /// Sets a key from the text of a flag, as a number or boolean if the key accepts no text.
-    pub fn set_text(&mut self, key: &'static str, text: &str, flag: &'static str) {
+    pub(crate) fn set_text(&mut self, key: &'static str, text: &str, flag: &'static str) {
         let number = match text.strip_prefix("0x") {
             Some(digits) => i128::from_str_radix(digits, 16),
             None => text.parse(),
@@ -151,7 +151,7 @@ impl Settings {
     }
 
     /// Returns the settings of the output, as far as these keys are valid.
-    pub fn display(&self) -> DisplayConfig {
+    pub(crate) fn display(&self) -> DisplayConfig {
         let own = self.0.iter().filter(|setting| setting.table == "display");
         let display = Self(own.cloned().collect()).as_file();
         display.map(|file| file.display).unwrap_or_default()

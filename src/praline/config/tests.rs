@@ -40,8 +40,8 @@ secret_key = "{seed2}"
     )
 }
 
-fn parse(text: &str) -> Result<ClusterConfig, ConfigError> {
-    ClusterConfig::parse(text, Some(Path::new("lab.toml")), &Settings::default())
+fn parse(text: &str) -> Result<Config, ConfigError> {
+    Config::parse(text, Some(Path::new("lab.toml")), &Settings::default())
 }
 
 fn refusal(text: &str) -> String {
@@ -187,7 +187,7 @@ fn members_that_contradict_each_other_are_named() {
 
 #[test]
 fn a_file_that_is_not_there_is_named() {
-    let error = ClusterConfig::load(Path::new("nowhere/lab.toml"), &Settings::default());
+    let error = Config::load(Path::new("nowhere/lab.toml"), &Settings::default());
     let missing = std::fs::read("nowhere/lab.toml").unwrap_err();
     assert_eq!(
         error.unwrap_err().to_string(),
@@ -203,8 +203,7 @@ fn a_flag_beats_the_file_and_is_blamed_for_its_own_values() {
         "{}[chain]\nchain_id = 5\nhardfork = \"london\"\n",
         two_members()
     );
-    let load =
-        |settings: Settings| ClusterConfig::parse(&text, Some(Path::new("lab.toml")), &settings);
+    let load = |settings: Settings| Config::parse(&text, Some(Path::new("lab.toml")), &settings);
     let plain = load(Settings::default()).unwrap();
     assert_eq!((plain.chain.chain_id, plain.chain.network_id), (5, 5));
     assert_eq!(plain.chain.genesis_rules().fork, Hardfork::London);
@@ -257,7 +256,7 @@ fn a_flag_beats_the_file_and_is_blamed_for_its_own_values() {
 fn the_shipped_configs_hold() {
     for name in ["cluster", "single", "decentralized-ganache"] {
         let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("chain-config/{name}.toml"));
-        let config = ClusterConfig::load(&path, &Settings::default()).unwrap();
+        let config = Config::load(&path, &Settings::default()).unwrap();
         assert!(config.is_on_one_machine());
         for member in &config.members {
             assert_eq!(
@@ -266,7 +265,7 @@ fn the_shipped_configs_hold() {
             );
         }
     }
-    let cluster = ClusterConfig::parse(BUILTIN_CONFIG, None, &Settings::default()).unwrap();
+    let cluster = Config::parse(BUILTIN_CONFIG, None, &Settings::default()).unwrap();
     assert_eq!(cluster.chain.chain_id, 31_337);
     assert_eq!(cluster.chain.accounts.len(), 10);
     assert_eq!(
@@ -374,7 +373,7 @@ fn a_key_file_must_be_private_and_of_the_pair() {
         &format!("secret_key = \"{}\"", PAIRS[1].1),
         "key_file = \"b.key\"",
     );
-    let config = ClusterConfig::parse(
+    let config = Config::parse(
         &text,
         Some(&dir.path().join("lab.toml")),
         &Settings::default(),
@@ -479,7 +478,7 @@ fn a_genesis_file_beats_the_config_and_a_flag_beats_both() {
     std::fs::write(dir.path().join("genesis.json"), genesis).unwrap();
     let own = "[chain]\nchain_id = 5\ngas_limit = 40000000\ngenesis_file = \"genesis.json\"\n";
     let text = two_members() + own;
-    let load = |settings: Settings| ClusterConfig::parse(&text, Some(&path), &settings);
+    let load = |settings: Settings| Config::parse(&text, Some(&path), &settings);
     let chain = load(Settings::default()).unwrap().chain;
     assert_eq!((chain.chain_id, chain.network_id), (99, 99));
     assert_eq!(chain.genesis.timestamp, 5);
@@ -511,15 +510,15 @@ fn instamine_is_a_part_of_the_chain_spec() {
         ("instamine = \"eager\"", strict(), Instamine::Strict),
     ] {
         let text = BUILTIN_CONFIG.replace("instamine = \"eager\"", text);
-        let config = ClusterConfig::parse(&text, None, &settings).unwrap();
+        let config = Config::parse(&text, None, &settings).unwrap();
         assert_eq!(config.chain.mining.instamine, wanted);
     }
 }
 
 #[test]
 fn a_config_without_members_has_the_built_in_ones() {
-    let config = ClusterConfig::parse("[chain]\nchain_id = 5\n", None, &Settings::default());
-    let builtin = ClusterConfig::parse(BUILTIN_CONFIG, None, &Settings::default()).unwrap();
+    let config = Config::parse("[chain]\nchain_id = 5\n", None, &Settings::default());
+    let builtin = Config::parse(BUILTIN_CONFIG, None, &Settings::default()).unwrap();
     let config = config.unwrap();
     assert_eq!(config.chain.chain_id, 5);
     assert_eq!(config.membership(), builtin.membership());

@@ -1,6 +1,6 @@
 //! Assembles a native member.
 
-pub use super::member::Member;
+pub(crate) use super::member::Member;
 
 use super::{
     DataLocation, NodeError, Output,
@@ -16,13 +16,12 @@ use super::{
     metrics::NodeCollector,
     no_peers::NoPeers,
     output::NodeOutput,
-    rpc_setup::rpc_setup,
-    start::settings::after_reset,
+    rpc_config::rpc_config,
     storage::NodeStorage,
     watch::watch_failures,
 };
 use crate::{
-    config::{ClusterConfig, Config, MemberConfig},
+    config::{Config, MemberConfig},
     telemetry::Printer,
 };
 use alloy::primitives::B512;
@@ -60,45 +59,22 @@ const PRUNED_PART_BYTES: u64 = 8 << 20;
 /// The parts that the members of one process share.
 #[derive(Clone, Copy, derive_more::Debug)]
 #[debug("Process(local_peers: {:?})", local_peers)]
-pub struct Process<'a> {
+pub(crate) struct Process<'a> {
     /// The members' direct connections.
-    pub local_peers: &'a LocalPeers,
+    pub(crate) local_peers: &'a LocalPeers,
     /// The runtime of the consensus and the connections; `None`: the common one.
-    pub engine: Option<&'a Handle>,
+    pub(crate) engine: Option<&'a Handle>,
     /// The printer.
-    pub printer: &'a Printer,
+    pub(crate) printer: &'a Printer,
     /// The selected output.
-    pub output: Output,
+    pub(crate) output: Output,
     /// The connection to the upstream network from which the chain may fork.
-    pub upstream: &'a Arc<dyn Upstream>,
+    pub(crate) upstream: &'a Arc<dyn Upstream>,
 }
 
-/// Starts a member: storage, peers, consensus and replica, in this order. [`Member::serve`] starts to serve clients.
-/// `cluster` is the id of a cluster with all members in this process. The listeners must be bound and `data` must be
-/// locked.
-pub async fn start_member(
-    config: &Arc<ClusterConfig>,
-    member: MemberId,
-    place: (DataLocation, Option<ClusterId>),
-    listeners: Listeners,
-    process: Process<'_>,
-) -> Result<Member, NodeError> {
-    let config = &Config::from(ClusterConfig::clone(config));
-    let member = Box::pin(assemble(
-        config,
-        member,
-        place,
-        listeners,
-        process,
-        TaskGroup::default(),
-    ))
-    .await?;
-    member.replica.set_after_reset(after_reset(config));
-    member.replica.set_keep_history(config.local.history.kept());
-    Ok(member)
-}
-
-/// Does the same, but leaves it to the caller to declare the config's settings.
+/// Starts a member: storage, peers, consensus and replica, in this order. [`Member::serve`] starts
+/// to serve clients. `cluster` is the id of a cluster with all members in this process. The
+/// listeners must be bound and `data` must be locked.
 pub(super) async fn assemble(
     config: &Config,
     member: MemberId,
@@ -154,15 +130,15 @@ pub(super) async fn assemble(
     let (flusher, flush_failure) =
         Flusher::start(running.archive).map_err(|error| failed(Box::new(error)))?;
     let output = NodeOutput::new(config, &name, process.printer, process.output);
-    let mut rpc_parts = rpc_setup(config, me, (listeners.rpc, listeners.more_rpc), &output);
-    rpc_parts.config.faults = faults;
+    let mut rpc = rpc_config(config, me, (listeners.rpc, listeners.more_rpc), &output);
+    rpc.faults = faults;
     let collector = NodeCollector::start(consensus.clone(), net.clone());
-    rpc_parts.config.collectors = vec![Box::new(collector)];
+    rpc.collectors = vec![Box::new(collector)];
     let failure = watch_failures(consensus.clone(), flush_failure, data.path());
     Ok(Member {
         name,
         replica,
-        rpc_parts: Some(rpc_parts),
+        rpc_config: Some(rpc),
         rpc: None,
         consensus,
         net,
@@ -173,12 +149,11 @@ pub(super) async fn assemble(
         shown_events,
         failure: Some(failure),
         killed: Some(killed),
-        request: environment.request_id(),
         data,
     })
 }
 
-fn replica_config(config: &ClusterConfig, member: MemberId) -> ReplicaConfig {
+fn replica_config(config: &Config, member: MemberId) -> ReplicaConfig {
     ReplicaConfig {
         id: member,
         members: config.membership(),
@@ -206,7 +181,7 @@ fn connection_updates(
 /// Starts the transport to the peers, with fault injection if the config allows it. The receiver resolves when a client
 /// kills this member.
 fn start_transport(
-    config: &ClusterConfig,
+    config: &Config,
     member: MemberId,
     net: Option<&Net>,
     environment: &Arc<dyn Environment>,
@@ -226,7 +201,7 @@ fn start_transport(
     (killed, faults, transport)
 }
 
-fn find(config: &ClusterConfig, member: MemberId) -> Result<&MemberConfig, NodeError> {
+fn find(config: &Config, member: MemberId) -> Result<&MemberConfig, NodeError> {
     let names = || {
         config
             .members
@@ -266,7 +241,7 @@ fn event_sink(
 
 /// Starts fault injection if the config allows it. The receiver resolves when a client kills this member.
 fn start_faults(
-    config: &ClusterConfig,
+    config: &Config,
     member: MemberId,
     transport: &Arc<dyn Transport>,
     environment: &Arc<dyn Environment>,
@@ -293,13 +268,13 @@ fn start_faults(
 }
 
 /// Returns a function that signs with the member's identity key, so that the replica never holds the key.
-fn signer(config: &ClusterConfig, me: &MemberConfig) -> Result<Sign, StartFailure> {
+fn signer(config: &Config, me: &MemberConfig) -> Result<Sign, StartFailure> {
     let key = config.secret_key(me)?;
     Ok(Arc::new(move |bytes| B512::new(key.sign(bytes).to_bytes())))
 }
 
 fn start_net(
-    config: &ClusterConfig,
+    config: &Config,
     me: &MemberConfig,
     listener: Option<std::net::TcpListener>,
     process: Process<'_>,
@@ -346,7 +321,7 @@ fn refused(member: &str, error: AssembleError) -> NodeError {
 
 /// Refuses data of a member with the same id and another key, and otherwise stores the key.
 fn check_key(
-    config: &ClusterConfig,
+    config: &Config,
     me: &MemberConfig,
     data: &DataLocation,
     prepared: &Prepared,
@@ -416,7 +391,6 @@ fn consensus_config(config: &Config) -> ConsensusConfig {
         bootstrap_majority: config.bootstrap_majority,
         // A pruned chain is small, and so is the snapshot that replaces its entries.
         checkpoint_every_bytes: config
-            .local
             .history
             .keep
             .map_or(defaults.checkpoint_every_bytes, |_| PRUNED_PART_BYTES),

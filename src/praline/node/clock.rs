@@ -18,7 +18,7 @@ use tokio::sync::Semaphore;
 const PREFIX_BYTES: usize = RequestId::ORIGIN_BYTES;
 
 /// Returns the time in Unix milliseconds.
-pub fn now_ms() -> u64 {
+pub(crate) fn now_ms() -> u64 {
     let since = SystemTime::now()
         .duration_since(UNIX_EPOCH)
         .unwrap_or_default();
@@ -26,12 +26,12 @@ pub fn now_ms() -> u64 {
 }
 
 /// Returns the time in Unix seconds.
-pub fn now_seconds() -> u64 {
+pub(crate) fn now_seconds() -> u64 {
     now_ms() / 1000
 }
 
 /// Returns random bytes of the system.
-pub fn random_bytes<const N: usize>() -> Result<[u8; N], NodeError> {
+pub(crate) fn random_bytes<const N: usize>() -> Result<[u8; N], NodeError> {
     let mut bytes = [0; N];
     getrandom::fill(&mut bytes).map_err(NodeError::Randomness)?;
     Ok(bytes)
@@ -41,7 +41,7 @@ pub fn random_bytes<const N: usize>() -> Result<[u8; N], NodeError> {
 ///
 /// A request id has a random prefix and a counter, so only the prefix needs the system's random numbers.
 #[derive(Debug)]
-pub struct SystemEnvironment {
+pub(crate) struct SystemEnvironment {
     started: Instant,
     prefix: [u8; PREFIX_BYTES],
     next_request: AtomicU64,
@@ -53,7 +53,7 @@ pub struct SystemEnvironment {
 
 impl SystemEnvironment {
     /// Draws the prefix of this process's request ids.
-    pub fn new(group: Option<TaskGroup>) -> Result<Self, NodeError> {
+    pub(crate) fn new(group: Option<TaskGroup>) -> Result<Self, NodeError> {
         Ok(Self {
             group,
             started: Instant::now(),

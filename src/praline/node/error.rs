@@ -10,7 +10,7 @@ use std::{
 
 /// The reason for which a node cannot run.
 #[derive(Debug, thiserror::Error)]
-pub enum NodeError {
+pub(crate) enum NodeError {
     /// The initial chain spec in the config cannot be parsed.
     #[error(
         "`first_rules` in {config} is damaged ({source}); print the config again with `praline member config`"

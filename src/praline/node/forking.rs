@@ -16,7 +16,7 @@ use super::{
     retry::until_available,
 };
 use crate::{
-    config::{ClusterConfig, ForkConfig},
+    config::{Config, ForkConfig},
     telemetry::{Notice, Printer},
 };
 use alloy::primitives::{B256, keccak256};
@@ -68,7 +68,7 @@ pub(super) fn upstream(config: &ForkConfig) -> Arc<dyn Upstream> {
 }
 
 /// Returns the digest of the flags that decide what a new chain forks. It has no URL, which may be a secret.
-pub(super) fn digest_of_flags(config: &ClusterConfig) -> B256 {
+pub(super) fn digest_of_flags(config: &Config) -> B256 {
     keccak256(format!(
         "{:?}",
         config.asks_for_fork().then_some(&config.fork.target)
@@ -77,11 +77,7 @@ pub(super) fn digest_of_flags(config: &ClusterConfig) -> B256 {
 
 /// Decides what a new chain forks. With the flags of the run that wrote the dump, the dumped chain continues, even if
 /// `anvil_reset` has changed its fork. Otherwise the flags decide.
-fn choose<'a>(
-    config: &ClusterConfig,
-    file: Option<&'a FactsFile>,
-    dump: Option<&'a Dump>,
-) -> Source<'a> {
+fn choose<'a>(config: &Config, file: Option<&'a FactsFile>, dump: Option<&'a Dump>) -> Source<'a> {
     if let Some(dump) = dump.filter(|dump| dump.fork_flags() == Some(digest_of_flags(config))) {
         return dump.fork().map_or(Source::None, Source::Dumped);
     }
@@ -99,7 +95,7 @@ fn choose<'a>(
 
 /// Refuses a fork's dump if the flags give no way to continue its fork.
 pub(super) fn check_dump(
-    config: &ClusterConfig,
+    config: &Config,
     file: Option<&FactsFile>,
     dump: &Dump,
 ) -> Result<(), NodeError> {
@@ -119,7 +115,7 @@ pub(super) fn check_dump(
 
 /// Returns whether [`prepare`] sends requests to the upstream node.
 pub(super) fn reads_upstream(
-    config: &ClusterConfig,
+    config: &Config,
     file: Option<&FactsFile>,
     dump: Option<&Dump>,
 ) -> bool {
@@ -129,7 +125,7 @@ pub(super) fn reads_upstream(
 
 /// Reads the fork that the flags and the dump ask for, if any. The chain is not changed.
 pub(super) async fn prepare<'a>(
-    config: &ClusterConfig,
+    config: &Config,
     file: Option<&'a FactsFile>,
     dump: Option<&'a Dump>,
     backend: &dyn Backend,
@@ -181,7 +177,7 @@ pub(super) async fn prepare<'a>(
 
 /// Reads the block of a fork and its first facts through this member's own URL.
 async fn read_base(
-    config: &ClusterConfig,
+    config: &Config,
     target: ForkTarget,
     backend: &dyn Backend,
 ) -> Result<ForkBase, NodeError> {
@@ -205,7 +201,7 @@ async fn read_base(
 
 /// Makes a claimed chain the prepared fork, if there is one. `dump` is loaded afterwards.
 pub(super) async fn begin(
-    config: &ClusterConfig,
+    config: &Config,
     fork: Option<&PreparedFork<'_>>,
     (file, dump): (Option<&FactsFile>, Option<&Dump>),
     backend: &dyn Backend,
@@ -230,7 +226,7 @@ pub(super) async fn begin(
 }
 
 /// Returns the fork of the flags, at the block of a fork's dump if they pin none.
-async fn target(config: &ClusterConfig, dump: Option<&Dump>, backend: &dyn Backend) -> ForkTarget {
+async fn target(config: &Config, dump: Option<&Dump>, backend: &dyn Backend) -> ForkTarget {
     let mut target = config.fork.target.clone();
     if let Some(base) = dump.and_then(Dump::fork).map(|record| &record.base)
         && (base.network.as_ref()).is_some_and(|network| network.source == RulesSource::Flag)
@@ -262,7 +258,7 @@ async fn target(config: &ClusterConfig, dump: Option<&Dump>, backend: &dyn Backe
 
 /// Continues a chain that exists: a fork gets the facts of the file that it lacks.
 pub(super) async fn resume(
-    config: &ClusterConfig,
+    config: &Config,
     file: Option<&FactsFile>,
     backend: &dyn Backend,
     printer: &Printer,
@@ -301,7 +297,7 @@ pub(super) async fn resume(
 }
 
 /// Compares addresses, because a starting member cannot be asked: it serves no request before its fork is ready.
-fn forks_itself(config: &ClusterConfig) -> bool {
+fn forks_itself(config: &Config) -> bool {
     let normalized = |address: &str| match address.rsplit_once(':') {
         Some(("localhost" | "0.0.0.0", port)) => format!("127.0.0.1:{port}"),
         _ => address.to_owned(),
@@ -314,12 +310,12 @@ fn forks_itself(config: &ClusterConfig) -> bool {
     })
 }
 
-fn host(config: &ClusterConfig) -> String {
+fn host(config: &Config) -> String {
     let url = config.fork.urls.first();
     url.map_or_else(|| "a remote network".to_owned(), ToString::to_string)
 }
 
-fn failed(config: &ClusterConfig, error: &WriteError) -> NodeError {
+fn failed(config: &Config, error: &WriteError) -> NodeError {
     if is_taken(error) {
         return NodeError::Taken;
     }
@@ -329,13 +325,13 @@ fn failed(config: &ClusterConfig, error: &WriteError) -> NodeError {
     }
 }
 
-fn bad_file(config: &ClusterConfig, reason: String) -> NodeError {
+fn bad_file(config: &Config, reason: String) -> NodeError {
     let path = config.files.fork_facts.clone().unwrap_or_default();
     NodeError::ForkFacts { path, reason }
 }
 
 /// Reads the file of `--fork-facts`, if it is there. It must be of the block that the flags name.
-pub(super) fn read(config: &ClusterConfig) -> Result<Option<FactsFile>, NodeError> {
+pub(super) fn read(config: &Config) -> Result<Option<FactsFile>, NodeError> {
     let Some(path) = &config.files.fork_facts else {
         return Ok(None);
     };
@@ -433,7 +429,7 @@ impl PreparedFork<'_> {
 /// Returns the fork of anvil's cache: at its block of the network, or without the network.
 async fn record_of_anvil_cache(
     cache: &AnvilCache,
-    config: &ClusterConfig,
+    config: &Config,
     backend: &dyn Backend,
 ) -> Result<ForkRecord, NodeError> {
     let refuse = |reason| bad_file(config, reason);

@@ -3,7 +3,7 @@
 //! A socket is bound once and never closed in between, so no other program can take its port.
 
 use super::NodeError;
-use crate::config::{ClusterConfig, MemberConfig};
+use crate::config::{Config, MemberConfig};
 use std::{
     collections::HashSet,
     net::{SocketAddr, TcpListener},
@@ -13,7 +13,7 @@ const PEER_ADVICE: &str = "give this member another `peer` address in the config
 
 /// The setting with which a user chooses other ports for clients.
 #[derive(Clone, Copy, Debug)]
-pub enum PortChoice {
+pub(crate) enum PortChoice {
     /// By a flag: one process runs all members.
     Flag,
     /// In the config.
@@ -31,23 +31,23 @@ impl PortChoice {
 
 /// The bound sockets of a member, non-blocking for tokio.
 #[derive(Debug)]
-pub struct Listeners {
+pub(crate) struct Listeners {
     /// For clients.
-    pub rpc: TcpListener,
+    pub(crate) rpc: TcpListener,
     /// The address for clients, with the port that the system chose for 0.
-    pub rpc_address: SocketAddr,
+    pub(crate) rpc_address: SocketAddr,
     /// Further sockets for clients.
-    pub more_rpc: Vec<TcpListener>,
+    pub(crate) more_rpc: Vec<TcpListener>,
     /// For peers; `None` for a single node.
-    pub peer: Option<TcpListener>,
+    pub(crate) peer: Option<TcpListener>,
     /// The address for peers.
-    pub peer_address: Option<SocketAddr>,
+    pub(crate) peer_address: Option<SocketAddr>,
 }
 
 impl Listeners {
     /// Binds the sockets of a member.
-    pub fn bind(
-        config: &ClusterConfig,
+    pub(crate) fn bind(
+        config: &Config,
         member: &MemberConfig,
         choice: PortChoice,
     ) -> Result<Self, NodeError> {
@@ -89,7 +89,7 @@ impl Listeners {
     }
 
     /// Replaces ports 0 in the config with those that the system chose.
-    pub fn settle(&self, config: &mut ClusterConfig, index: usize) {
+    pub(crate) fn settle(&self, config: &mut Config, index: usize) {
         let Some(member) = config.members.get_mut(index) else {
             return;
         };

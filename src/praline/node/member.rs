@@ -1,10 +1,7 @@
 //! Controls a running member: serving clients, watching the cluster, and shutting down.
 
-use super::{DataLocation, NodeError, flusher::Flusher, rpc_setup::RpcSetup, watch::ClusterWatch};
-use crate::{
-    config::ClusterConfig,
-    telemetry::{FailureReasons, Printer},
-};
+use super::{DataLocation, NodeError, flusher::Flusher, watch::ClusterWatch};
+use crate::{config::Config, telemetry::Printer};
 use futures::future::BoxFuture;
 use praline_consensus::{Consensus, MembershipError, disk::DiskLog};
 use praline_net::{Net, TaskGroup, Tokio};
@@ -13,9 +10,9 @@ use praline_replica::{
     api::{Backend, ChainEvent},
     faults::{LaggingBackend, LaggingEvents},
 };
-use praline_rpc::{EmbeddedRpc, Restart, RpcServer};
-use praline_types::RequestId;
+use praline_rpc::{EmbeddedRpc, RpcConfig, RpcServer};
 use std::{
+    path::Path,
     sync::{Arc, OnceLock},
     time::Duration,
 };
@@ -32,10 +29,10 @@ pub(super) type ShownEvents = Arc<OnceLock<Arc<LaggingEvents>>>;
 
 /// A running member.
 #[derive(Debug)]
-pub struct Member {
+pub(crate) struct Member {
     pub(super) name: String,
     pub(super) replica: Replica,
-    pub(super) rpc_parts: Option<RpcSetup>,
+    pub(super) rpc_config: Option<RpcConfig>,
     pub(super) rpc: Option<RpcServer>,
     pub(super) consensus: Consensus<Tokio>,
     pub(super) net: Option<Net>,
@@ -47,20 +44,19 @@ pub struct Member {
     pub(super) shown_events: ShownEvents,
     pub(super) failure: Option<oneshot::Receiver<String>>,
     pub(super) killed: Option<oneshot::Receiver<()>>,
-    pub(super) request: RequestId,
     // Dropped last, because its lock must outlive all other parts.
     pub(super) data: DataLocation,
 }
 
 impl Member {
     /// Starts to serve clients; requests that need a leader wait for one.
-    pub async fn serve(&mut self) -> Result<(), NodeError> {
-        let Some(rpc_parts) = self.rpc_parts.take() else {
+    pub(crate) async fn serve(&mut self) -> Result<(), NodeError> {
+        let Some(mut config) = self.rpc_config.take() else {
             return Ok(());
         };
         let mut backend: Arc<dyn Backend> = Arc::new(self.replica.clone());
         let mut events = self.events.clone();
-        if let Some(control) = &rpc_parts.config.faults {
+        if let Some(control) = &config.faults {
             let lagging = LaggingBackend::new(backend, control.faults().clone());
             (events, _) = broadcast::channel(EVENTS_MAX);
             let shown = LaggingEvents::new(control.faults().clone(), events.clone());
@@ -70,52 +66,24 @@ impl Member {
             let _ = self.shown_events.set(shown);
             backend = lagging;
         }
-        let RpcSetup {
-            config,
-            measures,
-            client_memory,
-            on_request,
-            copied,
-            compared,
-            gateway_port,
-        } = rpc_parts;
-        let server = praline_rpc::serve_remembering(
-            config,
-            measures,
-            client_memory,
-            backend,
-            events,
-            on_request,
-        );
+        let watch = |dir: &Path| super::disk::watch_disk(self.name.clone(), dir.to_owned());
+        config.disk = self.data.path().map(watch);
+        let server = praline_rpc::serve(config, backend, events);
         let server = server.await.map_err(|error| NodeError::Start {
             member: self.name.clone(),
             source: Box::new(error),
         })?;
-        if let Some(dir) = self.data.path() {
-            server.show_disk(super::disk::watch_disk(self.name.clone(), dir.to_owned()));
-        }
-        server.show_config(copied, compared);
-        if let Some(port) = gateway_port {
-            server.show_gateway(port);
-        }
         self.rpc = Some(server);
         Ok(())
     }
 
-    /// Lets clients restart killed members. The call must precede [`Member::serve`].
-    pub fn set_restart(&mut self, restart: Restart) {
-        if let Some(rpc_parts) = &mut self.rpc_parts {
-            rpc_parts.config.restart = Some(restart);
-        }
-    }
-
     /// Returns the replica that serves clients.
-    pub fn backend(&self) -> &Replica {
+    pub(crate) fn backend(&self) -> &Replica {
         &self.replica
     }
 
     /// Returns its methods without a socket, while it serves clients.
-    pub fn embedded_rpc(&self) -> Option<EmbeddedRpc> {
+    pub(crate) fn embedded_rpc(&self) -> Option<EmbeddedRpc> {
         self.rpc.as_ref().map(RpcServer::embedded)
     }
 
@@ -130,56 +98,24 @@ impl Member {
     }
 
     /// Returns its name.
-    pub fn name(&self) -> &str {
+    pub(crate) fn name(&self) -> &str {
         &self.name
     }
 
-    /// Returns a request id of this start of the member. All its requests have the same prefix.
-    pub fn request(&self) -> RequestId {
-        self.request
-    }
-
     /// Returns the events of this member's chain from now on.
-    pub fn events(&self) -> broadcast::Receiver<ChainEvent> {
+    pub(crate) fn events(&self) -> broadcast::Receiver<ChainEvent> {
         self.events.subscribe()
     }
 
-    /// Returns a function that determines why a transaction failed, by executing it again.
-    pub fn failure_reasons(&self) -> FailureReasons {
-        let replica = self.replica.clone();
-        Arc::new(move |block, index| {
-            let replica = replica.clone();
-            let failure_reason = move || praline_rpc::failure_reason(&replica, &block, index);
-            Box::pin(async move {
-                tokio::task::spawn_blocking(failure_reason)
-                    .await
-                    .ok()
-                    .flatten()
-            })
-        })
-    }
-
     /// Pauses interval mining while the chain is being initialized; see [`Replica::set_filling`].
-    pub fn set_filling(&self, is_filling: bool) {
+    pub(crate) fn set_filling(&self, is_filling: bool) {
         self.replica.set_filling(is_filling);
     }
 
-    /// Watches the cluster, and reports missing members to clients. A member that is alone in its process has a
-    /// `printer`, and reports them to the user, too.
-    pub fn watch_cluster(
-        &self,
-        config: &ClusterConfig,
-        printer: Option<Printer>,
-    ) -> impl Future<Output = ()> + Send + use<> {
-        let timeout = Duration::from_millis(config.timing.write_timeout_ms);
-        let is_alone = printer.is_some();
-        self.cluster_watch(config, printer, is_alone, timeout).run()
-    }
-
     /// Prints what a start waits for. Resolves with the reason if the member stops.
-    pub fn watch_start(
+    pub(crate) fn watch_start(
         &self,
-        config: &ClusterConfig,
+        config: &Config,
         printer: &Printer,
         is_alone: bool,
     ) -> impl Future<Output = NodeError> + Send + use<> {
@@ -196,7 +132,7 @@ impl Member {
 
     pub(super) fn cluster_watch(
         &self,
-        config: &ClusterConfig,
+        config: &Config,
         printer: Option<Printer>,
         is_alone: bool,
         timeout: Duration,
@@ -219,7 +155,7 @@ impl Member {
     }
 
     /// Resolves when the member cannot continue (a divergence, a full disk), with the reason. May be called once.
-    pub fn stopped(&mut self) -> BoxFuture<'static, String> {
+    pub(crate) fn stopped(&mut self) -> BoxFuture<'static, String> {
         let failure = self.failure.take();
         Box::pin(async move {
             match failure {
@@ -233,7 +169,7 @@ impl Member {
     }
 
     /// Resolves when a client has killed this member. May be called once.
-    pub fn killed(&mut self) -> BoxFuture<'static, ()> {
+    pub(crate) fn killed(&mut self) -> BoxFuture<'static, ()> {
         let killed = self.killed.take();
         Box::pin(async move {
             let is_killed = match killed {
@@ -248,7 +184,7 @@ impl Member {
 
     /// Transfers the leadership, if this member has it, which saves the others an election timeout. The call must
     /// precede [`Member::stop`]. A longer timeout means a slower network, and more to lose.
-    pub async fn transfer_leadership(&self, election_timeout: Duration) {
+    pub(crate) async fn transfer_leadership(&self, election_timeout: Duration) {
         let limit = election_timeout.clamp(TRANSFER_LIMIT_MIN, TRANSFER_LIMIT_MAX);
         let transfer = self.consensus.transfer_leadership(None);
         match tokio::time::timeout(limit, transfer).await {
@@ -260,7 +196,7 @@ impl Member {
 
     /// Finishes the calls in flight and accepts no new ones. Accepted writes get more time, unless a majority is
     /// missing.
-    pub async fn finish_calls(&mut self) {
+    pub(crate) async fn finish_calls(&mut self) {
         if let Some(rpc) = self.rpc.take() {
             let (replica, consensus) = (&self.replica, &self.consensus);
             let has_writes = || replica.has_pending_writes() && consensus.waiting().is_none();
@@ -269,7 +205,7 @@ impl Member {
     }
 
     /// Stops the member: first its server, then the consensus, the network and the storage.
-    pub async fn stop(self) {
+    pub(crate) async fn stop(self) {
         if let Some(rpc) = self.rpc {
             rpc.stop().await;
         }

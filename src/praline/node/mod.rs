@@ -7,8 +7,8 @@
 //! *Invariants.* Problems of the machine (a port in use, a locked directory) are reported in one line before the
 //! start. This module does not read blocks or log entries.
 
-pub mod assemble;
-pub mod clock;
+pub(crate) mod assemble;
+pub(crate) mod clock;
 pub(crate) mod dir;
 mod disk;
 mod dump;
@@ -16,7 +16,7 @@ pub(crate) mod engine;
 mod error;
 mod flusher;
 mod forking;
-pub mod listeners;
+pub(crate) mod listeners;
 mod member;
 pub(crate) mod memory;
 mod metrics;
@@ -27,9 +27,9 @@ mod output;
 mod owner;
 pub(crate) mod reports;
 mod retry;
-mod rpc_setup;
-pub mod signals;
-pub mod slot;
+mod rpc_config;
+pub(crate) mod signals;
+pub(crate) mod slot;
 mod start;
 mod storage;
 mod watch;
@@ -37,21 +37,18 @@ mod watch;
 #[cfg(test)]
 mod tests;
 
-pub use dir::{
-    data_dir::{self, DataLocation},
+pub(crate) use dir::{
+    data_dir::DataLocation,
     generated::{generated, generated_count},
-    instance::{HeldInstance, INSTANCE_VARIABLE, Instance},
+    instance::{INSTANCE_VARIABLE, Instance},
 };
-pub use dump::{DumpFileError, DumpFiles};
-pub use error::NodeError;
+pub(crate) use dump::{DumpFileError, DumpFiles};
+pub(crate) use error::NodeError;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) use forking::fuzz_facts_file;
-pub use offline::{chain_file, replay, restore, verify};
-pub use output::Output;
+pub(crate) use output::Output;
 pub(crate) use {
     nodes::{Event, Nodes, Requests},
     owner::OwnerSecret,
     start::{Members, Mnemonic, settings::continues_first_rules, start},
 };
-// The paths of release 5780f8d.
-pub use crate::cli::foreground::{RunCluster, RunMember, StorageMode, run_cluster, run_member};

@@ -128,18 +128,18 @@ impl Shared {
 
     /// Starts a member's RPC server.
     async fn serve(&self, member: &mut Member, requests: &Requests) -> Result<(), NodeError> {
-        if self.root.is_some() {
-            let requests = requests.clone();
-            let restart = move |name| requests.clone().restart(name).boxed();
-            member.set_restart(Restart(Arc::new(restart)));
-        }
-        if let (Some(setup), Some(declared)) = (&mut member.rpc_parts, &self.declared) {
-            setup.compared.clone_from(&declared.compared);
-        }
-        if let Some(setup) = &mut member.rpc_parts {
-            setup.client_memory.clone_from(&self.client_memory);
-            setup.config.owner = self.owner.as_ref().map(OwnerFile::owner);
-            setup.config.has_own_keys = !self.config.own_keys.is_empty();
+        if let Some(config) = &mut member.rpc_config {
+            if self.root.is_some() {
+                let requests = requests.clone();
+                let restart = move |name| requests.clone().restart(name).boxed();
+                config.restart = Some(Restart(Arc::new(restart)));
+            }
+            if let Some(declared) = &self.declared {
+                config.shared.compared.clone_from(&declared.compared);
+            }
+            config.client_memory.clone_from(&self.client_memory);
+            config.owner = self.owner.as_ref().map(OwnerFile::owner);
+            config.has_own_keys = !self.config.own_keys.is_empty();
         }
         member.serve().await
     }

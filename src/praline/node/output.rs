@@ -4,7 +4,7 @@
 //! the request. The first node of a process prints blocks, with what their transactions did.
 
 use crate::{
-    config::{ClusterConfig, DisplayConfig},
+    config::{Config, DisplayConfig},
     telemetry::{Format, Origin, Printer},
 };
 use praline_chain::{block::BlockRecord, evm::trace::tree::TreeStyle};
@@ -16,15 +16,15 @@ use std::sync::{
 
 /// The selected output beside blocks and the names of requests.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Output {
+pub(crate) struct Output {
     /// Leaves out `console.log`.
-    pub no_console: bool,
+    pub(crate) no_console: bool,
     /// Trees of frames.
-    pub trees: Option<Trees>,
+    pub(crate) trees: Option<Trees>,
     /// Every instruction of transactions.
-    pub opcodes: bool,
+    pub(crate) opcodes: bool,
     /// Parameters and results of requests.
-    pub bodies: bool,
+    pub(crate) bodies: bool,
 }
 
 impl Output {
@@ -58,12 +58,7 @@ pub(super) struct NodeOutput {
 }
 
 impl NodeOutput {
-    pub(super) fn new(
-        config: &ClusterConfig,
-        name: &str,
-        printer: &Printer,
-        output: Output,
-    ) -> Self {
+    pub(super) fn new(config: &Config, name: &str, printer: &Printer, output: Output) -> Self {
         Self {
             printer: printer.clone(),
             node: (config.members.len() > 1).then(|| name.to_owned()),
@@ -125,7 +120,7 @@ impl NodeOutput {
 
 impl RequestLog for NodeOutput {
     fn called(&self, method: &str) {
-        self.print(|printer, origin| printer.request_of(origin, method));
+        self.print(|printer, origin| printer.request(origin, method));
     }
 
     fn wants_bodies(&self) -> bool {
@@ -133,12 +128,12 @@ impl RequestLog for NodeOutput {
     }
 
     fn answered(&self, method: &str, params: &str, response: &str) {
-        self.print(|printer, origin| printer.bodies_of(origin, (method, params), response));
+        self.print(|printer, origin| printer.bodies(origin, (method, params), response));
     }
 
     fn failed(&self, method: &str, params: &str, message: &str) {
         self.print(|printer, origin| {
-            printer.failed_request_of(origin, (method, params), message, None);
+            printer.failed_request(origin, (method, params), message, None);
         });
     }
 
@@ -192,35 +187,35 @@ impl Narrator for NodeOutput {
     }
 
     fn forwarded(&self, leader: &str) {
-        self.print(|printer, origin| printer.forwarded_of(origin, leader));
+        self.print(|printer, origin| printer.forwarded(origin, leader));
     }
 
     fn console(&self, line: &str) {
-        self.print(|printer, origin| printer.console_of(origin, line));
+        self.print(|printer, origin| printer.console(origin, line));
     }
 
     fn trace(&self, text: &str) {
-        self.print(|printer, origin| printer.trace_of(origin, text));
+        self.print(|printer, origin| printer.trace(origin, text));
     }
 
     fn block(&self, block: &BlockRecord, transactions: &[TransactionReport]) {
-        self.print(|printer, origin| printer.block_of(origin, block, transactions));
+        self.print(|printer, origin| printer.block(origin, block, transactions, None));
     }
 
     fn block_by(&self, leader: &str, block: &BlockRecord, transactions: &[TransactionReport]) {
         // A node without peers prints exactly anvil's lines.
         let leader = self.node.is_some().then_some(leader);
-        self.print(|printer, origin| printer.mined_block_of(origin, block, transactions, leader));
+        self.print(|printer, origin| printer.block(origin, block, transactions, leader));
     }
 
     fn removed(&self, blocks: &[Arc<BlockRecord>]) {
-        self.print(|printer, origin| printer.removed_of(origin, blocks));
+        self.print(|printer, origin| printer.removed(origin, blocks));
     }
 
     fn explained(&self, method: &str, params: &str, message: &str, explanation: &str) {
         let request = (method, params);
         self.print(|printer, origin| {
-            printer.failed_request_of(origin, request, message, Some(explanation));
+            printer.failed_request(origin, request, message, Some(explanation));
         });
     }
 }

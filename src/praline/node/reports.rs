@@ -5,7 +5,7 @@ use super::{
     dir::new_file::{check_target, replace},
 };
 use crate::telemetry::Printer;
-use praline_chain::spec::Measures;
+use praline_rpc::Measures;
 use praline_rpc::Reports;
 use std::{
     io::{self, Write as _},

@@ -20,9 +20,9 @@ use tokio::{
 };
 
 /// The time limit for finishing the calls in flight. Docker kills a program after ten seconds.
-pub const ANSWER_LIMIT: Duration = Duration::from_secs(6);
+pub(crate) const ANSWER_LIMIT: Duration = Duration::from_secs(6);
 /// The time limit for the rest of a shutdown. Acknowledged writes are on disk already, so a shorter one loses nothing.
-pub const STOP_LIMIT: Duration = Duration::from_millis(900);
+pub(crate) const STOP_LIMIT: Duration = Duration::from_millis(900);
 /// The time in which further signals repeat the last one. A terminal sends Ctrl-C to all its programs, and `npm run`
 /// passes it on to those that it has started.
 const REPEAT_TIME: Duration = Duration::from_secs(1);
@@ -34,7 +34,7 @@ const MARK: &str = "praline-mark ";
 
 /// Receives the signals of this process.
 #[derive(Debug)]
-pub struct Signals {
+pub(crate) struct Signals {
     system: System,
     /// `None`: standard input has no effect, or has ended.
     input: Option<oneshot::Receiver<Instant>>,
@@ -50,7 +50,7 @@ pub struct Signals {
 
 impl Signals {
     /// Catches signals, and with `exit_with_stdin` the end of standard input. The call needs a tokio runtime.
-    pub fn catch(exit_with_stdin: bool) -> Result<Self, NodeError> {
+    pub(crate) fn catch(exit_with_stdin: bool) -> Result<Self, NodeError> {
         let (asked, marks) = watch::channel(0);
         Ok(Self {
             marks,
@@ -80,7 +80,7 @@ impl Signals {
     }
 
     /// Lets a standard input that was never open count from now on.
-    pub fn end_start(&mut self) {
+    pub(crate) fn end_start(&mut self) {
         self.has_started = true;
     }
 
@@ -91,7 +91,7 @@ impl Signals {
     }
 
     /// Resolves at the next signal that does not repeat the last one.
-    pub async fn next(&mut self) {
+    pub(crate) async fn next(&mut self) {
         loop {
             self.received().await;
             if is_new(&mut self.last) {
@@ -115,7 +115,7 @@ impl Signals {
     }
 
     /// Awaits `stop`, until the time limit or another signal.
-    pub async fn finish(&mut self, limit: Duration, stop: impl Future<Output = ()>) {
+    pub(crate) async fn finish(&mut self, limit: Duration, stop: impl Future<Output = ()>) {
         tokio::select! {
             () = stop => {}
             () = tokio::time::sleep(limit) => {}

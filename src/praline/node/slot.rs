@@ -8,23 +8,23 @@ use super::{
     dir::data_dir::{DataLocation, DataRoot},
     listeners::{Listeners, PortChoice},
 };
-use crate::config::ClusterConfig;
+use crate::config::Config;
 use praline_types::MemberId;
 use std::path::Path;
 
 /// A member that this process may run.
 #[derive(Debug)]
-pub struct Slot {
+pub(crate) struct Slot {
     /// Its number.
-    pub member: MemberId,
+    pub(crate) member: MemberId,
     /// The locked directory.
-    pub data: DataLocation,
+    pub(crate) data: DataLocation,
     /// The bound sockets.
-    pub listeners: Listeners,
+    pub(crate) listeners: Listeners,
 }
 
 /// Takes the member `name`, or the first free one.
-pub fn take(config: &ClusterConfig, root: &Path, name: Option<&str>) -> Result<Slot, NodeError> {
+pub(crate) fn take(config: &Config, root: &Path, name: Option<&str>) -> Result<Slot, NodeError> {
     let root = DataRoot::Kept(root.to_owned());
     let names = || -> Vec<&str> {
         config
@@ -54,7 +54,7 @@ pub fn take(config: &ClusterConfig, root: &Path, name: Option<&str>) -> Result<S
     }
 }
 
-fn claim_member(config: &ClusterConfig, index: usize, root: &DataRoot) -> Result<Slot, NodeError> {
+fn claim_member(config: &Config, index: usize, root: &DataRoot) -> Result<Slot, NodeError> {
     let member = &config.members[index];
     let data = root.member(&member.member.name)?;
     let listeners = Listeners::bind(config, member, PortChoice::Config)?;
@@ -65,7 +65,7 @@ fn claim_member(config: &ClusterConfig, index: usize, root: &DataRoot) -> Result
     })
 }
 
-fn claim_first(config: &ClusterConfig, root: &DataRoot) -> Result<Slot, NodeError> {
+fn claim_first(config: &Config, root: &DataRoot) -> Result<Slot, NodeError> {
     let mut reasons = Vec::new();
     for index in 0..config.members.len() {
         let name = &config.members[index].member.name;

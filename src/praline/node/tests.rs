@@ -9,7 +9,7 @@ use super::{
     slot::{self, Slot},
     *,
 };
-use crate::config::{ClusterConfig, Settings};
+use crate::config::{Config, Settings};
 use praline_replica::{assemble::MemberStorage as _, environment::Environment as _};
 use std::{
     collections::BTreeSet,
@@ -20,7 +20,7 @@ use std::{
 };
 
 /// A cluster whose ports are free now.
-fn cluster(members: usize) -> ClusterConfig {
+fn cluster(members: usize) -> Config {
     let mut config = generate(members);
     let held: Vec<Listeners> = (0..members)
         .map(|index| {
@@ -34,9 +34,9 @@ fn cluster(members: usize) -> ClusterConfig {
     config
 }
 
-fn generate(members: usize) -> ClusterConfig {
+fn generate(members: usize) -> Config {
     let secrets: Vec<[u8; 32]> = (1..=members).map(|number| [number as u8; 32]).collect();
-    ClusterConfig::generate(&secrets, 0, &Settings::default()).unwrap()
+    Config::generate(&secrets, 0, &Settings::default()).unwrap()
 }
 
 #[test]
@@ -138,14 +138,14 @@ fn a_directory_is_locked_by_one_process_and_belongs_to_one_cluster() {
 }
 
 /// Returns a config for a directory with `count` generated members.
-fn generated_in(root: &Path, count: usize) -> ClusterConfig {
-    let mut config = ClusterConfig::parse("", None, &Settings::default()).unwrap();
+fn generated_in(root: &Path, count: usize) -> Config {
+    let mut config = Config::parse("", None, &Settings::default()).unwrap();
     config.storage.data_dir = Some(root.to_owned());
     generated(config, count).unwrap()
 }
 
 /// Begins a chain in the directories of all members.
-fn begin(root: &Path, config: &ClusterConfig) {
+fn begin(root: &Path, config: &Config) {
     for member in &config.members {
         let dir = NodeDir::open(root, &member.member.name).unwrap();
         generated::store_keys(config, &dir).unwrap();
@@ -157,7 +157,7 @@ fn begin(root: &Path, config: &ClusterConfig) {
 fn a_generated_cluster_keeps_its_keys_although_directories_are_lost() {
     let root = tempfile::tempdir().unwrap();
     let root = root.path();
-    let key = |config: ClusterConfig| config.members[0].member.public_key;
+    let key = |config: Config| config.members[0].member.public_key;
     let made = generated_in(root, 3);
     begin(root, &made);
     let made = key(made);
@@ -317,14 +317,12 @@ fn members_on_several_machines_are_not_one_process() {
         std::io::sink(),
         std::io::sink(),
     );
-    let run = RunCluster {
-        config,
-        storage: StorageMode::Memory,
-        exit_with_stdin: false,
-        instance: None,
+    let members = Members::All {
+        root: dir::data_dir::DataRoot::Memory,
         restore: None,
     };
-    let error = runtime.block_on(run_cluster(run, &printer)).unwrap_err();
+    let starting = Box::pin(start(config, members, Mnemonic::Named, &printer));
+    let error = runtime.block_on(starting).err().unwrap();
     assert!(matches!(error, NodeError::NotOneMachine { .. }));
 }
 

@@ -1,6 +1,6 @@
 //! Says in the banner which artifacts a node has found.
 
-use crate::config::ClusterConfig;
+use crate::config::Config;
 use praline_solidity::{DEFAULT_LIMIT, Directories};
 use std::{
     env,
@@ -17,7 +17,7 @@ pub(super) struct FoundArtifacts {
 
 impl FoundArtifacts {
     /// Counts the artifacts, unless the config has no directory.
-    pub(super) fn of(config: &ClusterConfig) -> Option<Self> {
+    pub(super) fn of(config: &Config) -> Option<Self> {
         let dir = config.files.artifacts.clone();
         let dir = dir.filter(|dir| !dir.as_os_str().is_empty())?;
         let directories = Directories::new(dir, DEFAULT_LIMIT);

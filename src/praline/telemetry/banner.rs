@@ -5,13 +5,9 @@
 //! ID:` as the chain id, and the first `Listening on` as the address. prool waits for the latter.
 
 use super::artifacts::FoundArtifacts;
-use crate::config::{ClusterConfig, OwnKeys, is_well_known};
+use crate::config::{Config, OwnKeys, is_well_known};
 use alloy::primitives::{Address, U256, utils::format_ether};
-use praline_chain::{
-    Fork,
-    l2::Family,
-    spec::{ChainSpec, LocalOptions},
-};
+use praline_chain::{Fork, l2::Family};
 use praline_output::{Format, Mark, Printer, Style, Target};
 use praline_replica::chains::ChainSummary;
 use praline_rpc::Anonymous;
@@ -24,7 +20,7 @@ const SLOW_BUILD: &str = "This build is for trying Praline. For a fast one, run 
 
 /// Where the data is stored.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum DataPlace {
+pub(crate) enum DataPlace {
     /// In memory.
     Memory,
     /// In a directory that is removed at exit.
@@ -45,32 +41,32 @@ impl DataPlace {
 
 /// A node that this process runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NodeRow {
+pub(crate) struct NodeRow {
     /// Its name.
-    pub name: String,
+    pub(crate) name: String,
     /// The address of the RPC server.
-    pub rpc: SocketAddr,
+    pub(crate) rpc: SocketAddr,
     /// The address for peers; a single node has none.
-    pub peer: Option<SocketAddr>,
+    pub(crate) peer: Option<SocketAddr>,
 }
 
 /// The content of the banner.
 #[derive(Clone, Debug)]
 pub(crate) struct Banner<'a> {
     /// The config, with its final genesis time.
-    pub config: &'a ClusterConfig,
+    pub(crate) config: &'a Config,
     /// The keys that must not be printed.
-    pub own_keys: &'a OwnKeys,
+    pub(crate) own_keys: &'a OwnKeys,
     /// The nodes of this process.
-    pub nodes: &'a [NodeRow],
+    pub(crate) nodes: &'a [NodeRow],
     /// Where the data is stored.
-    pub data: &'a DataPlace,
+    pub(crate) data: &'a DataPlace,
     /// The fork, with the upstream host; `None`: the chain is not a fork.
-    pub fork: Option<(Arc<Fork>, Option<String>)>,
+    pub(crate) fork: Option<(Arc<Fork>, Option<String>)>,
     /// The chain id in force, which a dump or a cheat may have changed.
-    pub chain_id: u64,
+    pub(crate) chain_id: u64,
     /// The last block of an existing chain.
-    pub continues_at: Option<u64>,
+    pub(crate) continues_at: Option<u64>,
 }
 
 impl Banner<'_> {
@@ -83,15 +79,9 @@ impl Banner<'_> {
     }
 
     /// Prints all of it in the printer's format.
-    pub(crate) fn print(
-        &self,
-        local: &LocalOptions,
-        gateway: Option<SocketAddr>,
-        chains: &[(&str, Option<ChainSummary>)],
-        printer: &Printer,
-    ) {
-        let gateway = gateway.map(|address| self.url(address));
-        let mut text = self.text(local, printer.style());
+    pub(crate) fn print(&self, chains: &[(&str, Option<ChainSummary>)], printer: &Printer) {
+        let gateway = self.config.gateway.map(|address| self.url(address));
+        let mut text = self.text(printer.style());
         let failover = self.failover_line(gateway.as_deref(), printer.style());
         // Scripts get every line of earlier versions, while a terminal has room for only one.
         if failover.is_none() || !printer.style().is_compact() {
@@ -138,7 +128,7 @@ impl Banner<'_> {
         if let Some(node) = self.nodes.first()
             && like.is_some_and(|like| like.persona().starts_like_ganache)
         {
-            if !local.habits.is_of_older_release {
+            if !self.config.local.habits.is_of_older_release {
                 printer.text(format!("RPC Listening on {}", node.rpc));
             } else if printer.format() == Format::Quiet {
                 // ganache 6 prints this line in any case, so scripts wait for it.
@@ -212,7 +202,7 @@ impl Banner<'_> {
     }
 
     /// Returns everything before the advice on connecting.
-    pub(super) fn text(&self, local: &LocalOptions, style: Style) -> String {
+    pub(super) fn text(&self, style: Style) -> String {
         let mut out = format!("praline {}\n", env!("CARGO_PKG_VERSION"));
         if style.is_watched() {
             out.push('\n');
@@ -238,7 +228,7 @@ impl Banner<'_> {
         if let Some((fork, host)) = &self.fork {
             fields.extend(self.fork_fields(fork, host.as_deref()));
         } else {
-            fields.extend(rules_with_file(&self.config.chain, local).map(|rules| ("Rules", rules)));
+            fields.extend(rules_with_file(self.config).map(|rules| ("Rules", rules)));
         }
         if self.config.members.len() > 1 && !style.is_watched() {
             let nodes = self.nodes.iter();
@@ -247,7 +237,7 @@ impl Banner<'_> {
         }
         fields.push(("Data", self.data()));
         fields.extend(self.artifacts().map(|line| ("Artifacts", line)));
-        let measures = &local.measures;
+        let measures = &self.config.measures;
         for (name, path) in [
             ("Coverage", &measures.coverage),
             ("Gas report", &measures.gas_report),
@@ -454,8 +444,9 @@ impl Banner<'_> {
 }
 
 /// Returns the hardforks of a chain with a genesis file, and whether they come from it.
-fn rules_with_file(spec: &ChainSpec, local: &LocalOptions) -> Option<String> {
-    let source = local.genesis_source.as_ref()?;
+fn rules_with_file(config: &Config) -> Option<String> {
+    let spec = &config.chain;
+    let source = config.genesis_source.as_ref()?;
     let (file, first) = (&source.name, spec.genesis_rules().fork);
     let has_merge = spec.forks.terminal_total_difficulty.is_some();
     let last = spec.forks.rules(u64::MAX, u64::MAX, has_merge).fork;

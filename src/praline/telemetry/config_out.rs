@@ -1,12 +1,12 @@
 //! Creates the files for scripts with keys and addresses: `--config-out` in anvil's form, `--account-keys-path` in
 //! ganache's.
 
-use crate::config::ClusterConfig;
+use crate::config::Config;
 use praline_chain::accounts::DevAccount;
 use serde_json::{Value, json};
 
 /// Returns the JSON of `--config-out`. Numbers are decimal strings, addresses lower case, as in anvil; `nodes` is ours.
-pub fn config_out(config: &ClusterConfig, nodes: &[super::NodeRow]) -> Value {
+pub(crate) fn config_out(config: &Config, nodes: &[super::NodeRow]) -> Value {
     let spec = &config.chain;
     let wallet = config.wallet.as_ref().map(
         |wallet| json!({ "mnemonic": wallet.mnemonic, "derivation_path": wallet.derivation_path }),
@@ -31,7 +31,7 @@ pub fn config_out(config: &ClusterConfig, nodes: &[super::NodeRow]) -> Value {
 }
 
 /// Returns the JSON of `--account-keys-path`, in ganache's form: addresses, and keys by address.
-pub fn account_keys(config: &ClusterConfig) -> Value {
+pub(crate) fn account_keys(config: &Config) -> Value {
     let accounts = &config.chain.accounts;
     let by_address = |value: &dyn Fn(&DevAccount) -> String| -> serde_json::Map<String, Value> {
         let entry =

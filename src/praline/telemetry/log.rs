@@ -14,7 +14,7 @@ use tracing_subscriber::{
 };
 
 /// Starts the log for the whole process; a second call changes nothing.
-pub fn start_tracing(printer: &Printer, verbosity: u8) {
+pub(crate) fn start_tracing(printer: &Printer, verbosity: u8) {
     if printer.format() == Format::Quiet {
         return;
     }

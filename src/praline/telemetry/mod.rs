@@ -19,11 +19,10 @@ mod size;
 mod tests;
 
 pub(crate) use banner::Banner;
-pub use banner::{DataPlace, NodeRow};
-pub use config_out::{account_keys, config_out};
-pub use log::start_tracing;
+pub(crate) use banner::{DataPlace, NodeRow};
+pub(crate) use config_out::{account_keys, config_out};
+pub(crate) use log::start_tracing;
 pub(crate) use notice::Notice;
-pub use praline_output::{FailureReasons, Format, Printer, Style, Target, narrate};
-pub(crate) use praline_output::{Following, Origin};
-pub use progress::Progress;
+pub(crate) use praline_output::{Following, Format, Origin, Printer, Style, Target};
+pub(crate) use progress::Progress;
 pub(crate) use size::bytes_text;

@@ -13,7 +13,7 @@ const WIDTH: u64 = 30;
 
 /// Counts imported or exported blocks and bytes.
 #[derive(Debug)]
-pub struct Progress {
+pub(crate) struct Progress {
     printer: Printer,
     verb: &'static str,
     target: Target,
@@ -27,7 +27,7 @@ pub struct Progress {
 
 impl Progress {
     /// Starts a bar. `verb` begins its line, and `total_bytes` is the whole amount (0: unknown).
-    pub fn new(printer: Printer, verb: &'static str, total_bytes: u64) -> Self {
+    pub(crate) fn new(printer: Printer, verb: &'static str, total_bytes: u64) -> Self {
         Self {
             printer,
             verb,
@@ -42,13 +42,13 @@ impl Progress {
     }
 
     /// Moves the bar to standard error, if standard output has a result.
-    pub fn aside(mut self) -> Self {
+    pub(crate) fn aside(mut self) -> Self {
         self.target = Target::Stderr;
         self
     }
 
     /// Adds progress.
-    pub fn advance(&mut self, bytes: u64, blocks: u64, gas: u64) {
+    pub(crate) fn advance(&mut self, bytes: u64, blocks: u64, gas: u64) {
         self.bytes += bytes;
         self.blocks += blocks;
         self.gas += gas;
@@ -58,7 +58,7 @@ impl Progress {
     }
 
     /// Prints the bar for the last time.
-    pub fn finish(mut self) {
+    pub(crate) fn finish(mut self) {
         self.show();
         if self.target == Target::Stderr {
             return;

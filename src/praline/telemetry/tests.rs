@@ -1,9 +1,10 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
-use crate::config::{ClusterConfig, ColorChoice};
+use crate::config::Config;
 use alloy::{consensus::Header, primitives::B256};
 use praline_chain::block::BlockRecord;
+use praline_output::ColorChoice;
 use std::{
     ffi::OsStr,
     io::{self, Write},
@@ -71,12 +72,12 @@ fn rows() -> Vec<NodeRow> {
     ]
 }
 
-fn config() -> ClusterConfig {
+fn config() -> Config {
     let settings = [
         ("accounts.count", "2"),
         ("chain.genesis_timestamp", "1700000000"),
     ];
-    ClusterConfig::generate(&[[1; 32], [2; 32]], 8545, &settings.into()).unwrap()
+    Config::generate(&[[1; 32], [2; 32]], 8545, &settings.into()).unwrap()
 }
 
 fn print_banner(format: Format) -> (String, String) {
@@ -91,7 +92,7 @@ fn print_banner(format: Format) -> (String, String) {
         chain_id: config.chain.chain_id,
         continues_at: None,
     }
-    .print(config.chain.local(), None, &[], &printer);
+    .print(&[], &printer);
     printer.flush(Duration::from_secs(5));
     (stdout.text(), stderr.text())
 }
@@ -146,7 +147,7 @@ fn the_banner_has_accounts_keys_and_the_next_steps() {
         chain_id: config.chain.chain_id,
         continues_at: None,
     };
-    let text = banner.text(config.chain.local(), Style::default());
+    let text = banner.text(Style::default());
     let sections = text.split_once('\n').unwrap().1;
     assert_eq!(
         sections,
@@ -174,7 +175,7 @@ To look inside, open http://127.0.0.1:8545 in a browser.
     let always = Style::choose(ColorChoice::Always, None, false);
     assert!(
         banner
-            .text(config.chain.local(), always)
+            .text(always)
             .contains("\u{1b}[32mPrivate Keys\u{1b}[0m")
     );
 }
@@ -220,9 +221,21 @@ fn a_warning_is_one_write_with_the_word_that_harnesses_look_for() {
 #[test]
 fn requests_and_blocks_are_printed_as_in_anvil() {
     let (printer, stdout, _) = printer(Format::Text);
-    printer.request(None, "eth_chainId");
-    printer.request(Some("node2"), "evm_mine");
-    printer.console(Some("node2"), "said by a contract");
+    printer.request(Origin::default(), "eth_chainId");
+    printer.request(
+        Origin {
+            node: Some("node2"),
+            branch: None,
+        },
+        "evm_mine",
+    );
+    printer.console(
+        Origin {
+            node: Some("node2"),
+            branch: None,
+        },
+        "said by a contract",
+    );
     let block = Arc::new(BlockRecord {
         header: Header {
             number: 7,
@@ -239,8 +252,9 @@ fn requests_and_blocks_are_printed_as_in_anvil() {
         range: None,
         access_list: None,
     });
-    printer.block(&block, &std::collections::BTreeMap::new());
-    printer.removed(&[block]);
+    let reports = vec![praline_rpc::TransactionReport::default(); block.transactions.len()];
+    printer.block(Origin::default(), &block, &reports, None);
+    printer.removed(Origin::default(), &[block]);
     printer.flush(Duration::from_secs(5));
     let hash = "02".repeat(32);
     assert_eq!(
@@ -360,9 +374,21 @@ fn config_out_has_anvils_keys() {
 #[test]
 fn printed_failures_and_bodies_have_no_control_characters() {
     let (printer, stdout, _) = printer(Format::Text);
-    printer.failed_request(None, "eth_call", "[\"\u{1b}[2J\"]", "execution reverted");
-    printer.bodies(Some("node1"), "eth_call", "[]", &"x".repeat(20_000));
-    printer.trace(None, "Traces:\n  [6] x\n");
+    printer.failed_request(
+        Origin::default(),
+        ("eth_call", "[\"\u{1b}[2J\"]"),
+        "execution reverted",
+        None,
+    );
+    printer.bodies(
+        Origin {
+            node: Some("node1"),
+            branch: None,
+        },
+        ("eth_call", "[]"),
+        &"x".repeat(20_000),
+    );
+    printer.trace(Origin::default(), "Traces:\n  [6] x\n");
     printer.flush(Duration::from_secs(5));
     let text = stdout.text();
     assert!(
@@ -381,7 +407,12 @@ fn printed_failures_and_bodies_have_no_control_characters() {
 fn a_long_error_is_cut() {
     for format in [Format::Text, Format::Json] {
         let (printer, stdout, _) = printer(format);
-        printer.failed_request(None, "eth_call", "[]", &"x".repeat(20_000));
+        printer.failed_request(
+            Origin::default(),
+            ("eth_call", "[]"),
+            &"x".repeat(20_000),
+            None,
+        );
         printer.flush(Duration::from_secs(5));
         let text = stdout.text();
         assert!(text.contains("x…") && text.len() < 11_000, "{text}");
@@ -402,10 +433,10 @@ fn text_of_contracts_and_clients_is_escaped() {
             stdout.clone(),
             log,
         );
-        printer.console(None, evil);
-        printer.console(None, "Listening on 127.0.0.1:9");
-        printer.failed_request(None, "eth_call", evil, evil);
-        printer.bodies(None, "eth_call", evil, evil);
+        printer.console(Origin::default(), evil);
+        printer.console(Origin::default(), "Listening on 127.0.0.1:9");
+        printer.failed_request(Origin::default(), ("eth_call", evil), evil, None);
+        printer.bodies(Origin::default(), ("eth_call", evil), evil);
         printer.error(evil);
         printer.flush(Duration::from_secs(5));
         for output in [stdout.text(), file.text()] {
@@ -472,7 +503,7 @@ fn the_banner_shows_the_directory_and_whether_the_chain_is_new() {
             chain_id: config.chain.chain_id,
             continues_at,
         };
-        let text = banner.text(config.chain.local(), Style::default());
+        let text = banner.text(Style::default());
         let wanted = format!("{} ({state})\n", path.display());
         assert!(text.contains(&wanted), "{text}");
     }
@@ -487,7 +518,7 @@ fn on_a_terminal_an_explained_failure_begins_with_its_cause_and_has_no_json() {
     let printer = Printer::with_outputs(Format::Text, style, stdout.clone(), io::sink());
     let explanation = "Shop.buy() from Account 0\n    reverted with Sold()\n    at ERC20._burn (@oz/ERC20.sol:9)\n    at Shop.buy (src/Shop.sol:3)";
     for method in ["eth_fillTransaction", "eth_estimateGas"] {
-        printer.failed_request_of(
+        printer.failed_request(
             Origin::default(),
             (method, "[{}]"),
             "execution reverted",

@@ -143,12 +143,10 @@ pub trait Backend: Send + Sync + fmt::Debug + 'static {
         drop(observer);
     }
     /// Begins to collect the failed transactions that this node applies, if the backend can.
-    #[doc(hidden)]
     fn watch_failures(&self) -> Option<Arc<crate::failure_watch::FailureWatch>> {
         None
     }
     /// Returns whether a member runs a version from before this protocol.
-    #[doc(hidden)]
     fn has_member_before(&self, _protocol: u32) -> BoxFuture<'_, bool> {
         Box::pin(async { false })
     }
@@ -172,12 +170,10 @@ pub trait Backend: Send + Sync + fmt::Debug + 'static {
         None
     }
     /// Returns the named chains, if this is the main chain of a member that serves them.
-    #[doc(hidden)]
     fn chains(&self) -> Option<Chains> {
         None
     }
     /// Moves a fork to a newer block, by default the newest one, and keeps its changes. A dry run only reports.
-    #[doc(hidden)]
     fn refresh(
         &self,
         _block: Option<String>,
@@ -186,7 +182,6 @@ pub trait Backend: Send + Sync + fmt::Debug + 'static {
         Box::pin(async { Err(UpstreamError::NoUrl.into()) })
     }
     /// Forks once for all members that are given the same id.
-    #[doc(hidden)]
     fn fork_once(
         &self,
         target: ForkTarget,
@@ -195,7 +190,6 @@ pub trait Backend: Send + Sync + fmt::Debug + 'static {
         self.fork(target)
     }
     /// Moves a fork once for all members that are given the same id.
-    #[doc(hidden)]
     fn refresh_once(
         &self,
         block: Option<String>,
@@ -204,7 +198,6 @@ pub trait Backend: Send + Sync + fmt::Debug + 'static {
         self.refresh(block, false)
     }
     /// Describes the member whose lack of memory blocks writes.
-    #[doc(hidden)]
     fn memory_shortage(&self) -> Option<String> {
         None
     }

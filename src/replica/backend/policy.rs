@@ -28,7 +28,6 @@ fn spared_history(policy: &Policy, own: MemberId) -> impl Iterator<Item = String
 
 impl Replica {
     /// Tells the member what its config says, once. [`Self::share_config`] tells the others.
-    #[doc(hidden)]
     pub fn declare_config(&self, mut config: Declaration) {
         let has_peers = self.0.config.members.len() > 1;
         self.change_policy(|sources| {
@@ -40,20 +39,17 @@ impl Replica {
     }
 
     /// Returns whether the log, as far as it is applied here, lacks something of this member's config.
-    #[doc(hidden)]
     pub fn has_unshared_config(&self) -> bool {
         self.0.shared.policy.in_force().undeclared.is_some()
     }
 
     /// Returns the chain spec with the cluster's settings, which this member's config may lack.
-    #[doc(hidden)]
     pub fn spec_in_force(&self) -> ChainSpec {
         self.0.shared.policy.in_force().asked.clone()
     }
 
     /// Logs the edits of this member's config, and applies them to the main chain. It is safe to repeat this. Returns
     /// warnings about settings that do not follow the config.
-    #[doc(hidden)]
     pub async fn share_config(&self) -> Result<Vec<String>, WriteError> {
         self.0.read_index.wait().await?;
         let (before, mut warnings) = (Arc::clone(self.local().policy()), Vec::new());

@@ -8,7 +8,6 @@ pub(super) const RESERVE_SHARE: u64 = 4;
 
 /// What a named chain costs a member. The counts begin with the member's start.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ChainCost {
     /// Its estimated memory; 0 while it sleeps.
     pub memory_bytes: u64,

@@ -42,7 +42,7 @@ use praline_chain::{
     catalogue::{CatalogueChange, Listing, NAME_BYTES_MAX},
     command::Extension,
 };
-use praline_types::failpoint::ChainFailpoint;
+use praline_types::failpoint::{self, Failpoint};
 use set::{Need, NotWoken};
 use std::{
     collections::BTreeMap,
@@ -63,7 +63,6 @@ const ROOM_PAUSE: Duration = Duration::from_millis(20);
 
 /// The sums over the named chains of a member.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct ChainTotals {
     /// The number of chains.
     pub count: usize,
@@ -133,7 +132,6 @@ pub struct Chains {
 
 impl Prepared {
     /// Sets the memory for named chains, before the log wakes any. A store in memory gets as much again by default.
-    #[doc(hidden)]
     pub fn limit_chains(&self, memory_bytes: u64, is_store_in_memory: bool) {
         self.shared
             .policy
@@ -146,7 +144,6 @@ impl Prepared {
 
 impl Replica {
     /// Lets this member serve named chains, once. Without this call it only applies their entries.
-    #[doc(hidden)]
     pub fn run_chains(&self, settings: ChainSettings) {
         self.change_policy(|sources| {
             sources.chains.get_or_insert(settings);
@@ -197,7 +194,7 @@ impl Chains {
 
     /// Does the same, and keeps the chain from making room for others.
     pub async fn hold(&self, name: &str) -> Result<HeldChain, ChainError> {
-        if ChainFailpoint::OpenAfterDeletion.is_enabled()
+        if failpoint::is_enabled(Failpoint::OpenAfterDeletion)
             && let Some(chain) = self
                 .set
                 .all()

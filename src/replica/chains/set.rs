@@ -28,7 +28,11 @@ use praline_chain::{
     spec::ChainSpec,
 };
 use praline_consensus::{Application as _, ApplicationError};
-use praline_types::{LogIndex, Payload, Term, failpoint::ChainFailpoint, task::block_in_place};
+use praline_types::{
+    LogIndex, Payload, Term,
+    failpoint::{self, Failpoint},
+    task::block_in_place,
+};
 use std::{
     collections::BTreeMap,
     sync::{
@@ -447,7 +451,7 @@ impl ChainSet {
             CatalogueChange::Delete(number) => {
                 let _opening = self.opening.lock();
                 let mut state = self.state.lock();
-                if ChainFailpoint::OpenAfterDeletion.is_enabled()
+                if failpoint::is_enabled(Failpoint::OpenAfterDeletion)
                     && let Some(chain) = state.open.get(&number)
                 {
                     chain.is_deleted.store(true, Relaxed);
@@ -499,7 +503,7 @@ impl ChainSet {
             chain.store.close();
         }
         chains.retain(|chain| {
-            catalogue.get(chain.number).is_some() && !ChainFailpoint::FlushedLate.is_enabled()
+            catalogue.get(chain.number).is_some() && !failpoint::is_enabled(Failpoint::FlushedLate)
         });
         chains.iter().try_for_each(|chain| chain.flush())
     }
@@ -531,7 +535,7 @@ impl ChainSet {
             let state = self.state.lock();
             !state.open.is_empty() || !state.deleted.is_empty()
         };
-        if has_chains && !ChainFailpoint::OpenAfterSnapshot.is_enabled() {
+        if has_chains && !failpoint::is_enabled(Failpoint::OpenAfterSnapshot) {
             // The old store stays if the snapshot is refused.
             main.flush()?;
             let State { open, deleted } = std::mem::take(&mut *self.state.lock());

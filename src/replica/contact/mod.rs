@@ -32,7 +32,6 @@ const OLDER_PERIOD_MS: u64 = 10_000;
 
 /// Why a node cannot serve the chain.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Isolation {
     /// The message for clients and operators.
     pub reason: String,

@@ -11,14 +11,12 @@ const AMPLE_BYTES: u64 = 512 << 20;
 
 /// The memory of a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct MemoryUse {
     /// The bytes that it uses.
     pub used: u64,
     /// The bytes at which the system would stop it, after what other programs have taken.
     pub limit: u64,
     /// What takes the largest part. It travels behind the figures, where older versions ignore it.
-    #[doc(hidden)]
     #[serde(skip)]
     pub largest: Option<User>,
 }
@@ -39,7 +37,6 @@ impl MemoryUse {
     }
 
     /// Returns the bytes by which the process may grow before writes are refused.
-    #[doc(hidden)]
     pub fn room(&self) -> u64 {
         self.usable().saturating_sub(self.used)
     }

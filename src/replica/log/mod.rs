@@ -50,7 +50,6 @@ pub trait ReplicatedLog: Send + Sync + fmt::Debug + 'static {
         Ok(())
     }
     /// Does the same for a command that a full chain may still need.
-    #[doc(hidden)]
     fn check_room_for(&self, _command: &praline_chain::command::Command) -> Result<(), Rejection> {
         self.check_room()
     }
@@ -61,12 +60,10 @@ pub trait ReplicatedLog: Send + Sync + fmt::Debug + 'static {
     /// Returns whether a majority has acknowledged this leader within `age`.
     fn quorum_is_fresh(&self, age: Duration) -> bool;
     /// Returns whether this follower has heard from no leader for `age` and for an election timeout.
-    #[doc(hidden)]
     fn leader_is_silent(&self, _age: Duration) -> bool {
         false
     }
     /// Returns the longest election timeout. A log of one node has none.
-    #[doc(hidden)]
     fn election_timeout(&self) -> Duration {
         Duration::ZERO
     }

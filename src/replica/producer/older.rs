@@ -87,7 +87,7 @@ pub(super) fn adopt_block_rules(
         adopt(Extension::SetHabits(habits))?;
         // A habit that a member lacks must not hold back those that it knows.
         let known = habits.without_newest();
-        if known != chain.spec().local().habits_in_force.without_newest() {
+        if known != chain.spec().local.habits_in_force.without_newest() {
             adopt(Extension::SetHabits(known))?;
         }
     }

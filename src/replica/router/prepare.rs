@@ -15,9 +15,7 @@ use praline_chain::{
     Chain, Rejection,
     cancel::{CancelFlag, NEVER_CANCELLED},
     command::{Command, Permission, Rule, Write},
-    evm::call::{
-        CallContext, CallError, LaterBlocks, Precision, default_gas, estimate_for_sending,
-    },
+    evm::call::{CallContext, CallError, LaterBlocks, Precision, default_gas, estimate_gas},
     facts::MissingFacts,
     pending::PendingBlock,
     pool::validate::{self, Rules},
@@ -324,7 +322,7 @@ pub(crate) fn estimate(
     };
     let block = chain.lowered_fee_for(request);
     let (overrides, later) = ((None, block.as_ref()), Some(LaterBlocks { chain, now_ms }));
-    let estimated = estimate_for_sending(precision, &context, request, overrides, later, false);
+    let estimated = estimate_gas(precision, &context, request, overrides, later, false);
     estimated.result.map_err(|error| match error {
         CallError::Reverted { reason, data } => Rejection::Reverted { reason, data },
         CallError::Rejected(rejection) => rejection,

@@ -134,7 +134,6 @@ pub fn backup_of_cluster(
 }
 
 /// Does the same for a [snapshot of all chains](crate::chains::Chains::snapshot).
-#[doc(hidden)]
 pub fn backup_of_snapshot(
     snapshot: &ArchiveSnapshot,
     spec: &ChainSpec,
@@ -172,7 +171,7 @@ pub fn backup_of_snapshot(
             .as_ref()
             .is_some_and(|catalogue| catalogue.get(number).is_some())
     };
-    let chunks = snapshot.backup_chunks_of_chains(
+    let chunks = snapshot.backup_chunks(
         WireStored::portable(position, chain),
         listed,
         move |number, stored| portable_named(stored, cluster.map(|id| cluster_id_of(id, number))),
@@ -349,7 +348,6 @@ impl<R: Read> BackupReader<R> {
     }
 
     /// Returns the number of the newest block of each named chain, by name. This reads the rest of the backup.
-    #[doc(hidden)]
     pub fn named_heads(self) -> Result<BTreeMap<String, u64>, BackupError> {
         let (mut catalogue, mut heads, first) =
             (None, BTreeMap::new(), self.manifest.rules.genesis.number);
@@ -413,7 +411,6 @@ pub fn stored_chain(
 }
 
 /// Returns a named chain of a stored main chain with its archive; `None` if nothing of it is stored.
-#[doc(hidden)]
 pub fn stored_named_chain(
     main: &Chain,
     archive: &Archive,

@@ -94,7 +94,6 @@ pub async fn load_dump(backend: &dyn Backend, dump: &Dump) -> Result<(), LoadErr
 }
 
 /// Loads a dump as anvil does: accounts keep the slots that it lacks, and the snapshots stay, with their blocks.
-#[doc(hidden)]
 pub async fn merge_dump(backend: &dyn Backend, dump: &Dump) -> Result<(), LoadError> {
     let chain = backend.read().await.map_err(WriteError::from)?;
     if dump.fork().is_some() && dump.needs_own_fork(&chain) {

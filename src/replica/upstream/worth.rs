@@ -11,7 +11,6 @@ const REVERTED: i64 = 3;
 
 /// The worth of an answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Worth {
     /// The provider will always give it. It may be stored for that provider, though not for others, because a pruned
     /// node may return a part of a list.
@@ -65,7 +64,6 @@ impl Worth {
     }
 
     /// Returns whether a list has an error in place of an item, as after a tracer's timeout.
-    #[doc(hidden)]
     pub fn has_failed_item(json: &str) -> bool {
         let is_failure = |item: &Signs<'_>| item.error.is_some() && item.kind.is_none();
         serde_json::from_str::<Vec<Signs<'_>>>(json).is_ok_and(|items| items.iter().any(is_failure))

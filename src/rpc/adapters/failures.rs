@@ -135,7 +135,8 @@ fn report(
         Failures::AsHardhat | Failures::InReceipts => RpcError::failed(&failure),
     };
     if names_cause(call)
-        && let Ok(Some(frame)) = failed_run::of_transaction(block, index, limits)
+        && let Ok(Some(frame)) =
+            failed_run::of_transaction(failed_run::Detail::Path, block, index, limits)
     {
         let trace = explain(&frame, &call.lookup().project(view));
         return Err(error.inferring(shown_cause(call, &trace)));

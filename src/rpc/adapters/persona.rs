@@ -9,7 +9,6 @@ pub(super) type ByMethod<T> = &'static [(&'static [&'static str], T)];
 
 /// The behaviour that tools expect of a dev node.
 #[derive(Debug)]
-#[non_exhaustive]
 #[allow(clippy::struct_excessive_bools)] // independent habits, not the states of one machine
 pub struct Persona {
     /// The value of `--like`.
@@ -26,18 +25,14 @@ pub struct Persona {
     pub(crate) finds_artifacts: bool,
     /// Whether a start does what anvil's does: it prints anvil's lines, and gives block 1 the
     /// chosen base fee.
-    #[doc(hidden)]
     pub starts_like_anvil: bool,
     /// The lines that follow the first one of `--version`. Cannon reads the date to refuse old
     /// builds.
-    #[doc(hidden)]
     pub build_lines: &'static str,
     /// Whether a start does what ganache's does: it locks the accounts on request, mines a block on
     /// top of a fork, and gives an ephemeral chain a network id of its own.
-    #[doc(hidden)]
     pub starts_like_ganache: bool,
     /// The habits that the chain itself has to know.
-    #[doc(hidden)]
     pub habits: Habits,
     /// The persona whose tables apply to the methods without a row here.
     pub(super) base: Option<&'static Self>,
@@ -74,7 +69,6 @@ pub(super) const OWN: Persona = Persona {
 impl Persona {
     /// Returns a persona for each value of `--like`. [`Like`] names only the newest release of each
     /// node.
-    #[doc(hidden)]
     pub fn all() -> impl Iterator<Item = &'static Self> {
         Like::ALL
             .map(Like::persona)
@@ -83,13 +77,11 @@ impl Persona {
     }
 
     /// Returns the persona for a value of `--like`.
-    #[doc(hidden)]
     pub fn named(name: &str) -> Option<&'static Self> {
         Self::all().find(|persona| persona.name == name)
     }
 
     /// Returns [`Self::defaults`], after those of the persona that this one builds on.
-    #[doc(hidden)]
     pub fn all_defaults(&self) -> Vec<(&'static str, &'static str)> {
         [
             self.base.map_or(&[][..], |base| base.defaults),

@@ -18,7 +18,7 @@ use lane::Lane;
 use ledger::{Counts, Ledger, Tally};
 use members::Peer;
 use parking_lot::Mutex;
-use praline_chain::{cancel::CancelFlag, evm::trace::TracedCall, spec::Measures};
+use praline_chain::{cancel::CancelFlag, evm::trace::TracedCall};
 use praline_replica::{
     api::Backend,
     observer::{Mined, Observer},
@@ -28,6 +28,19 @@ use std::sync::{Arc, Weak};
 use work::{Asked, Job};
 
 pub(crate) use members::Occasion;
+
+/// What a node measures, with the files for the reports at its end. An empty path means no file.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Measures {
+    /// The coverage of Solidity sources.
+    pub coverage: Option<std::path::PathBuf>,
+    /// The kinds of sources that coverage includes beside the project's own, such as `dependencies`.
+    pub include: Vec<String>,
+    /// The globs of the sources that both reports leave out.
+    pub exclude: Vec<String>,
+    /// The gas by function.
+    pub gas_report: Option<std::path::PathBuf>,
+}
 
 /// The index of the lane for blocks. Those before it are for the calls of each [`Group`].
 const BLOCKS: usize = Group::ALL.len();

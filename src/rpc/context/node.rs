@@ -92,7 +92,7 @@ pub(crate) struct Node {
     /// The origin at which this machine reaches the node's page, if it serves one.
     pub(crate) page_origin: std::sync::OnceLock<String>,
     /// The port of the gateway that runs in the same process.
-    pub(crate) gateway_port: std::sync::OnceLock<u16>,
+    pub(crate) gateway_port: Option<u16>,
     pub(crate) wallets: super::wallets::Wallets,
     pub(crate) on_request: OnRequest,
     /// The metrics of `GET /metrics`.
@@ -150,7 +150,7 @@ impl Node {
             kept_failures: KeptFailures::default(),
             wallets: super::wallets::Wallets::default(),
             page_origin: std::sync::OnceLock::new(),
-            gateway_port: std::sync::OnceLock::new(),
+            gateway_port: None,
             peers: None,
             is_isolated: tokio::sync::watch::Sender::default(),
             rules: Rules::default(),

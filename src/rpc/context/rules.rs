@@ -5,15 +5,15 @@ use futures::StreamExt as _;
 use parking_lot::Mutex;
 use praline_replica::peers::Peers;
 use serde_json::Value;
-use std::{collections::BTreeMap, sync::OnceLock};
+use std::collections::BTreeMap;
 
 /// The parts of a config that concern other members, by their keys.
-#[derive(Debug)]
-pub(crate) struct SharedConfig {
+#[derive(Clone, Debug, Default)]
+pub struct SharedConfig {
     /// The values that a new member's config gets.
-    pub(crate) copied: BTreeMap<String, Value>,
+    pub copied: BTreeMap<String, Value>,
     /// The values that should be equal at all members that have them.
-    pub(crate) compared: BTreeMap<String, String>,
+    pub compared: BTreeMap<String, String>,
 }
 
 /// A node's access rules, and the rest of its config.
@@ -21,24 +21,25 @@ pub(crate) struct SharedConfig {
 pub(crate) struct Rules {
     /// The values by their keys in the config; `null` for one that is not set.
     pub(crate) values: BTreeMap<&'static str, Value>,
-    pub(crate) config: OnceLock<SharedConfig>,
+    pub(crate) config: SharedConfig,
     differences: Mutex<Vec<String>>,
 }
 
 impl Rules {
-    pub(crate) fn new(values: impl IntoIterator<Item = (&'static str, Value)>) -> Self {
+    pub(crate) fn new(
+        values: impl IntoIterator<Item = (&'static str, Value)>,
+        config: SharedConfig,
+    ) -> Self {
         Self {
             values: values.into_iter().collect(),
-            ..Self::default()
+            config,
+            differences: Mutex::default(),
         }
     }
 
     /// Returns the values that other members compare with theirs.
     pub(crate) fn compared(&self) -> BTreeMap<String, String> {
-        self.config
-            .get()
-            .map(|config| config.compared.clone())
-            .unwrap_or_default()
+        self.config.compared.clone()
     }
 
     /// Asks the other members for theirs, and logs new differences.

@@ -49,7 +49,7 @@ impl Context {
     }
 
     pub(crate) fn keeps_wallets(&self) -> bool {
-        self.is_main_chain() && self.backend.local().configured_spec().local().keeps_wallets
+        self.is_main_chain() && self.backend.local().configured_spec().local.keeps_wallets
     }
 
     pub(crate) fn client_memory(&self) -> Option<&ClientMemory> {
@@ -248,8 +248,10 @@ async fn mine_above(backend: &dyn Backend, number: u64) -> Result<bool, WriteErr
     let mut head = read_head().await?;
     while head <= number {
         // The count is right only for this head, so the leader refuses it for any other.
-        let mut conditions = Conditions::default();
-        conditions.block_number = (Some(head), Some(head));
+        let conditions = Conditions {
+            block_number: (Some(head), Some(head)),
+            ..Conditions::default()
+        };
         let range = Command::from(Write::MineRange {
             count: number - head + 1,
             interval_seconds: Some(0),

@@ -4,8 +4,15 @@ use super::http::{client::host_name, origins::Origins, owner::Owner};
 use crate::{
     context::{
         access::Anonymous,
+        meter::Measures,
         node::{ClusterIdentity, Restart},
-        report::printer::{Print, Traces},
+        report::{
+            printer::{Print, Traces},
+            request_log::OnRequest,
+            usage::DiskUsage,
+        },
+        rules::SharedConfig,
+        wallets::ClientMemory,
     },
     protocol::{
         error::{ErrorProfile, Failures},
@@ -22,6 +29,7 @@ use std::{
     path::PathBuf,
     sync::Arc,
 };
+use tokio::sync::watch;
 
 /// Host names by which this machine and its containers reach it.
 const LOCAL_NAMES: [&str; 3] = [
@@ -72,7 +80,7 @@ impl Hosts {
 }
 
 /// The settings of a server.
-#[derive(Debug)]
+#[derive(derive_more::Debug)]
 #[allow(clippy::struct_excessive_bools)] // switches that a config sets
 pub struct RpcConfig {
     /// The main address.
@@ -127,6 +135,19 @@ pub struct RpcConfig {
     pub traces: Option<Traces>,
     /// The receiver of Solidity stack traces, which need known contracts.
     pub stack_traces: Option<Print>,
+    /// The log of calls.
+    #[debug(skip)]
+    pub on_request: OnRequest,
+    /// What the server measures; see [`RpcServer::reports`](super::RpcServer::reports).
+    pub measures: Measures,
+    /// Restores the filters of the previous run, and records what clients see of this one.
+    pub client_memory: Option<Arc<ClientMemory>>,
+    /// The values of the config that concern other members.
+    pub shared: SharedConfig,
+    /// The figures of the data directory, or `None` if the data is in memory.
+    pub disk: Option<watch::Receiver<DiskUsage>>,
+    /// The port of the gateway that runs in the same process.
+    pub gateway_port: Option<u16>,
 }
 
 impl RpcConfig {
@@ -158,6 +179,12 @@ impl RpcConfig {
             console: None,
             traces: None,
             stack_traces: None,
+            on_request: Arc::new(|_: &str| {}),
+            measures: Measures::default(),
+            client_memory: None,
+            shared: SharedConfig::default(),
+            disk: None,
+            gateway_port: None,
             like: None,
         }
     }

@@ -13,7 +13,6 @@ mod http;
 mod incoming;
 mod members;
 mod outgoing;
-pub(crate) mod reasons;
 pub(crate) mod reports;
 pub(crate) mod serve;
 mod shared;

@@ -136,7 +136,7 @@ async fn like_anvil_and_ganache_an_increase_returns_the_requested_sum() {
     for node in [Like::Anvil, Like::Ganache] {
         let mut spec =
             (*praline_chain::testing::spec(praline_chain::spec::Hardfork::LATEST)).clone();
-        spec.local_mut().shares_seconds = Some(true);
+        spec.local.shares_seconds = Some(true);
         let imitate = move |config: &mut crate::RpcConfig, _| config.like = Some(node);
         let servers = Servers::serving(&spec.into(), crate::server::is_local, imitate).await;
         let increase = async || {
@@ -167,7 +167,7 @@ async fn like_hardhat_an_increase_returns_the_offset_as_a_string() {
 #[tokio::test(flavor = "multi_thread")]
 async fn like_anvil_the_first_snapshot_is_0_and_the_first_price_2_gwei() {
     let mut spec = praline_chain::testing::spec(praline_chain::spec::Hardfork::LATEST);
-    std::sync::Arc::make_mut(&mut spec).local_mut().habits = Like::Anvil.persona().habits;
+    std::sync::Arc::make_mut(&mut spec).local.habits = Like::Anvil.persona().habits;
     let servers = Servers::serving(&spec, crate::server::is_local, |config, _| {
         config.like = Some(Like::Anvil);
     })

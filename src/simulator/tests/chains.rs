@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::plan::FIRST_SEED_WITH_CHAINS;
-use praline_types::failpoint::ChainFailpoint;
+use praline_types::failpoint::{self, Failpoint};
 
 fn settings(seed: u64, conditions: &str) -> Settings {
     Settings {
@@ -34,13 +34,11 @@ fn a_chain_outlives_a_bad_read_and_closes_during_a_proposal() {
 }
 
 /// Searches from a seed that is known to find the failpoint.
-fn find(failpoint: ChainFailpoint, conditions: &str, first: u64) {
+fn find(failpoint: Failpoint, conditions: &str, first: u64) {
     let found = (first..first + 100).find_map(|seed| {
         Some((
             seed,
-            failpoint
-                .run_with(|| run(&settings(seed, conditions)))
-                .violation?,
+            failpoint::run_with(failpoint, || run(&settings(seed, conditions))).violation?,
         ))
     });
     let (seed, violation) = found.unwrap();
@@ -54,19 +52,15 @@ fn find(failpoint: ChainFailpoint, conditions: &str, first: u64) {
 
 #[test]
 fn a_checkpoint_that_is_stored_before_the_named_chains() {
-    find(ChainFailpoint::FlushedLate, "+kill,+checkpoint", 0);
+    find(Failpoint::FlushedLate, "+kill,+checkpoint", 0);
 }
 
 #[test]
 fn a_chain_that_stays_in_memory_after_a_snapshot() {
-    find(
-        ChainFailpoint::OpenAfterSnapshot,
-        "+isolation,+checkpoint",
-        0,
-    );
+    find(Failpoint::OpenAfterSnapshot, "+isolation,+checkpoint", 0);
 }
 
 #[test]
 fn a_deleted_chain_that_is_served_under_its_name() {
-    find(ChainFailpoint::OpenAfterDeletion, "none", 0);
+    find(Failpoint::OpenAfterDeletion, "none", 0);
 }

@@ -7,7 +7,7 @@ use crate::{
     simulation::run_plan,
     world::network::LinkConditions,
 };
-use praline_types::failpoint::ChainFailpoint;
+use praline_types::failpoint::{self, Failpoint};
 use std::time::Duration;
 
 /// Sends many transactions to two followers at once. The network delivers each packet twice.
@@ -83,8 +83,9 @@ fn a_copy_that_is_nine_minutes_late_has_no_effect_on_a_pruning_chain() {
 
 #[test]
 fn outcomes_that_are_dropped_early_are_found() {
-    let report =
-        ChainFailpoint::OutcomesDroppedEarly.run_with(|| copied_late(Duration::from_secs(20)));
+    let report = failpoint::run_with(Failpoint::OutcomesDroppedEarly, || {
+        copied_late(Duration::from_secs(20))
+    });
     let violation = report.violation.unwrap();
     assert!(violation.contains("took effect 2 times"), "{violation}");
 }

@@ -221,7 +221,6 @@ impl Compiled {
     }
 
     /// Returns the layout of its storage, completed or derived from the sources.
-    #[doc(hidden)]
     pub fn layout(&self) -> &Layout {
         let derive = || self.derived().layout(self.storage_layout());
         self.details().layout.get_or_init(derive)

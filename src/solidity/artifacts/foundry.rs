@@ -48,7 +48,6 @@ impl FoundryConfig {
     }
 
     /// Reads a config with the `.env` in the directory `project`.
-    #[doc(hidden)]
     pub fn read_file(path: &Path, project: &Path) -> Option<Self> {
         Self::read_with(path, project, |env_path| fs::read(env_path))
     }
@@ -60,7 +59,6 @@ impl FoundryConfig {
     }
 
     /// Reads a config, and leaves it to `read_env` how long to wait for `.env`.
-    #[doc(hidden)]
     pub fn read_with(
         path: &Path,
         project: &Path,
@@ -127,7 +125,6 @@ impl FoundryConfig {
     }
 
     /// Returns why a variable of `.env` may be missing.
-    #[doc(hidden)]
     pub fn env_problem(&self) -> Option<&str> {
         self.env_problem.as_deref()
     }
@@ -140,7 +137,6 @@ impl FoundryConfig {
     }
 
     /// Returns why a file of the config was left out, with its path and line.
-    #[doc(hidden)]
     pub fn problem(&self) -> Option<&str> {
         self.problem.as_deref()
     }

@@ -36,7 +36,6 @@ pub struct Index {
 
 /// A file that a compiler has written, and that cannot be read.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Unreadable {
     /// The path in its directory.
     pub path: String,
@@ -125,7 +124,6 @@ impl Index {
     }
 
     /// Returns a copy whose older contracts have dropped their parsed sources, if those take too much memory.
-    #[doc(hidden)]
     pub fn unloaded(&self) -> Option<Self> {
         let (mut names, mut counted) = (HashSet::new(), HashSet::new());
         let (mut room, mut is_lighter) = (PARSED_BYTES_MAX, false);

@@ -47,7 +47,6 @@ pub fn project_around(start: &Path) -> Option<&Path> {
 
 /// Returns the projects up to three levels below a directory, as in a monorepo. The search follows
 /// no link, and leaves out hidden directories, dependencies and the fixtures of tests.
-#[doc(hidden)]
 pub fn projects_below(start: &Path) -> Vec<PathBuf> {
     const SKIPPED: [&str; 6] = ["node_modules", "lib", "target", "vendor", "test", "tests"];
     const ENTRIES_PER_LEVEL_MAX: usize = 2_000;
@@ -86,7 +85,6 @@ pub(super) fn is_project(dir: &Path) -> bool {
 }
 
 /// Returns the config of Hardhat in a directory.
-#[doc(hidden)]
 pub fn hardhat_config(dir: &Path) -> Option<PathBuf> {
     let config = |extension| dir.join(format!("hardhat.config.{extension}"));
     HARDHAT_EXTENSIONS

@@ -58,7 +58,6 @@ pub const DEFAULT_LIMIT: Limit = Limit::new("artifact_bytes_max", FILE_BYTES_MAX
 
 /// An error in reading an artifact.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum ArtifactError {
     /// The path is not that of an artifact.
     #[error("`{0}` is not an artifact of this node; `cluster_artifacts` lists them")]
@@ -96,7 +95,6 @@ pub enum ArtifactError {
 
 /// A listed artifact.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Listed {
     /// The path in the directory, with `/`.
     pub path: String,
@@ -106,7 +104,6 @@ pub struct Listed {
 
 /// An artifact without the parts for debuggers.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Artifact {
     /// The path in the directory, with `/`.
     pub path: String,

@@ -18,7 +18,6 @@ type Announce = Box<dyn Fn(&[u8], Address) + Send + Sync>;
 type Creations = Box<dyn Fn(Address) -> Option<Bytes> + Send + Sync>;
 
 /// The network that a chain forks.
-#[doc(hidden)]
 pub trait ForkedNetwork: Send + Sync {
     /// Returns whether the network has this code at this address.
     fn has_code(&self, address: Address, code: &[u8]) -> bool;
@@ -100,7 +99,6 @@ impl Project {
     }
 
     /// Sets the network that the chain forks.
-    #[doc(hidden)]
     #[must_use]
     pub fn on_fork_of(self, network: impl ForkedNetwork + 'static) -> Self {
         Self {

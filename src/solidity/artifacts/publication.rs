@@ -11,7 +11,6 @@ const NAME_BYTES_MAX: usize = 1_024;
 /// Contracts with the texts of their sources: the parameter of `cluster_publish`.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Publication {
     /// The contracts.
     pub contracts: Vec<Record>,

@@ -12,7 +12,6 @@ use std::collections::{BTreeMap, BTreeSet};
 /// A compiled contract, with the hashes of its sources.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-#[non_exhaustive]
 pub struct Record {
     /// The name of the contract.
     pub name: String,
@@ -48,7 +47,6 @@ pub struct Record {
 
 /// A source of a [`Record`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct SourceFile {
     /// Its number in the source maps, if that is known.
     pub id: Option<u32>,
@@ -58,7 +56,6 @@ pub struct SourceFile {
 
 /// A record with the texts of its sources.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Bundle {
     /// The contract.
     pub record: Record,

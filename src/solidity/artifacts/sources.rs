@@ -31,7 +31,6 @@ struct Contract {
 
 /// A contract's source maps, and the source files to which they refer.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct Sources {
     /// The source map of the init code.
     pub creation: Option<String>,

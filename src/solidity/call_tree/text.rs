@@ -14,7 +14,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 impl<'a> Narrative<'a> {
     /// Names the enums of a tree, and tells its instances of one contract apart.
-    #[doc(hidden)]
     #[must_use]
     pub fn of_tree(mut self, tree: &'a CallTree<'a>) -> Self {
         let mut instances = BTreeMap::<String, BTreeSet<Address>>::new();
@@ -49,7 +48,6 @@ impl<'a> Narrative<'a> {
     }
 
     /// Describes a row in one line.
-    #[doc(hidden)]
     pub fn row(&self, row: &Row<'_>) -> String {
         crate::printable(&match &row.subject {
             Subject::Call(frame, effects) => self.frame_text(frame, effects),

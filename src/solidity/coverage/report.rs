@@ -12,7 +12,6 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 /// The coverage of a project.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct CoverageReport {
     /// The files with a statement or a function, ordered by path.
     pub files: Vec<FileCoverage>,
@@ -26,7 +25,6 @@ pub struct CoverageReport {
 /// The coverage of a source. What is undecided is in none of its lists.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct FileCoverage {
     /// The path from the project's root.
     pub path: String,
@@ -48,7 +46,6 @@ pub struct FileCoverage {
 
 /// A line of a source.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct LineCoverage {
     /// Its number, from 1.
     pub line: usize,
@@ -58,7 +55,6 @@ pub struct LineCoverage {
 
 /// A function or a modifier.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct FunctionCoverage {
     /// Unique in its file: `Token.transfer`, and for an overload `Token.mint(address;uint256)`.
     pub name: String,
@@ -70,7 +66,6 @@ pub struct FunctionCoverage {
 
 /// A side of a fork.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct BranchCoverage {
     /// The line on which its statement begins.
     pub line: usize,
@@ -84,7 +79,6 @@ pub struct BranchCoverage {
 
 /// A statement, with those in it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct StatementCoverage {
     /// The offset of its first byte.
     pub start: usize,

@@ -143,7 +143,6 @@ impl Accounts for CallContext<'_> {
 
 /// A function or an event with its arguments.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Decoded {
     /// The name.
     pub name: String,
@@ -155,7 +154,6 @@ pub struct Decoded {
 
 /// What runs at an address.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Identity {
     /// The name of the innermost known code: for a proxy, that of its implementation.
     pub name: Option<String>,
@@ -169,7 +167,6 @@ pub struct Identity {
 
 /// The unit of a token.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Unit {
     /// The result of `symbol()`.
     pub symbol: Option<String>,
@@ -179,11 +176,9 @@ pub struct Unit {
 
 impl Unit {
     /// The inputs of the two getters.
-    #[doc(hidden)]
     pub const GETTERS: [[u8; 4]; 2] = [SYMBOL, DECIMALS];
 
     /// Reads a unit from the outputs that `call` returns for [`Self::GETTERS`].
-    #[doc(hidden)]
     pub fn of(call: impl Fn(&[u8; 4]) -> Option<Bytes>) -> Self {
         let get = |selector: [u8; 4]| {
             let mut results = COMMON_ABI.function(&selector)?.results(&call(&selector)?)?;
@@ -202,7 +197,6 @@ impl Unit {
     }
 
     /// Returns whether both getters have responded.
-    #[doc(hidden)]
     pub fn is_whole(&self) -> bool {
         self.symbol.is_some() && self.decimals.is_some()
     }
@@ -210,7 +204,6 @@ impl Unit {
 
 /// The creation of a contract.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Creation {
     /// The name of the contract, if its init code is known.
     pub name: Option<String>,

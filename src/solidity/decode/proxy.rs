@@ -30,7 +30,6 @@ const CLONES: [(&[u8], &[u8]); 4] = [
 
 /// How an account names the code that it runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum ProxyKind {
     /// In the slot of EIP-1967: a transparent or a UUPS proxy.
     Slot,

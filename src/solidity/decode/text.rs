@@ -126,7 +126,6 @@ impl<'a> Narrative<'a> {
     }
 
     /// Describes an event in one line: `Token.Transfer(from: Account 0, to: Account 1, value: 5)`.
-    #[doc(hidden)]
     pub fn event_line(&self, log: &alloy::primitives::Log) -> String {
         let emitter = self.address(log.address);
         if let Some(Decoded {

@@ -383,7 +383,6 @@ impl Layout {
 
 impl Narrative<'_> {
     /// Returns a name such as `members[Account 1].paid`.
-    #[doc(hidden)]
     pub fn place_name(&self, place: &Place<'_>) -> String {
         let steps = place.path.iter().map(|step| match step {
             Step::Text(text) => text.clone(),
@@ -410,7 +409,6 @@ impl Narrative<'_> {
     }
 
     /// Returns the value that a place has in a word.
-    #[doc(hidden)]
     pub fn place_value(&self, place: &Place<'_>, word: U256) -> String {
         let (value, bytes) = (place.value_in(word), word.to_be_bytes::<32>());
         match bytes.get(..value.saturating_to()).filter(|_| !word.bit(0)) {

@@ -27,7 +27,6 @@ static PRESSURE: AtomicU8 = AtomicU8::new(Pressure::None as u8);
 
 /// How close a process is to its limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Pressure {
     /// All executions that may run at once have room.
     None,
@@ -68,9 +67,4 @@ pub fn kept_bytes(configured_bytes: usize) -> usize {
     } else {
         configured_bytes
     }
-}
-
-/// Returns [`take_work_peak`], which includes the traces.
-pub fn take_trace_peak() -> usize {
-    take_work_peak()
 }

@@ -8,7 +8,6 @@ use std::{
 
 /// What holds memory. Members tell each other the position, so new users go at the end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum User {
     /// Everything that is not counted otherwise.
     Chains,

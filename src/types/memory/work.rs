@@ -39,7 +39,6 @@ static RESERVED_BYTES: AtomicUsize = AtomicUsize::new(0);
 
 /// The memory that a process has left, in bytes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Free {
     /// What the process can take before the system stops it.
     pub unmapped: usize,

@@ -2,7 +2,7 @@
 //! `methods.txt` must have all methods.
 
 use crate::harness::{Cluster, Connection, Node, Options, eventually, quantity};
-use praline::rpc::method_names;
+use praline_rpc::method_names;
 use serde_json::{Value, json};
 use std::{
     collections::{BTreeMap, BTreeSet},

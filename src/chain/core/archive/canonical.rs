@@ -58,30 +58,11 @@ pub(super) fn entries(
 }
 
 impl ArchiveSnapshot {
-    /// Returns the chunks of the canonical snapshot, which is equal on every node with the same chain. `checkpoint`
-    /// must have the [whole](Self::whole_checkpoint) chain, and replaces the stored one, which has values of this node.
+    /// Returns the chunks of the canonical snapshot, which is equal on every node with the same
+    /// chain. `checkpoint` must have the [whole](Self::whole_checkpoint) chain, and replaces the
+    /// stored one, which has values of this node. The named chains that are `listed` follow as this
+    /// node stores them, and their checkpoints pass through `convert`.
     pub fn backup_chunks(
-        &self,
-        checkpoint: Vec<u8>,
-    ) -> io::Result<Box<dyn Iterator<Item = io::Result<Vec<u8>>> + Send>> {
-        self.backup_chunks_with(checkpoint, |_| false, |stored| Ok(stored.to_vec()))
-    }
-
-    /// Does the same with the named chains that are `listed`, as this node stores them. Their checkpoints pass through
-    /// `convert`.
-    #[doc(hidden)]
-    pub fn backup_chunks_with(
-        &self,
-        checkpoint: Vec<u8>,
-        listed: impl Fn(u64) -> bool + Send + 'static,
-        convert: fn(&[u8]) -> Result<Vec<u8>, StoreError>,
-    ) -> io::Result<Box<dyn Iterator<Item = io::Result<Vec<u8>>> + Send>> {
-        self.backup_chunks_of_chains(checkpoint, listed, move |_, stored| convert(stored))
-    }
-
-    /// Does the same, and gives `convert` the number of each chain.
-    #[doc(hidden)]
-    pub fn backup_chunks_of_chains(
         &self,
         checkpoint: Vec<u8>,
         listed: impl Fn(u64) -> bool + Send + 'static,

@@ -53,7 +53,6 @@ pub use blocks::RemovedBlocks;
 pub use codes::UnusedCodes;
 pub use horizon::{Horizon, Retention};
 pub use memory::MemoryStore;
-#[doc(hidden)]
 pub use nested::{Nest, NestedStore};
 pub use remembered::{CodeWatcher, ContractsChange, REMEMBERED_BYTES_MAX, RememberedSize};
 pub use snapshot::ArchiveSnapshot;
@@ -61,7 +60,6 @@ pub(crate) use snapshot::REQUESTS;
 pub use store::{
     Batch, Entries, Entry, KeyRange, Order, Removal, Store, StoreError, StoreSnapshot, Table, Visit,
 };
-#[doc(hidden)]
 pub use twins::SharedRows;
 
 use crate::{
@@ -357,7 +355,6 @@ impl Archive {
     }
 
     /// Connects this archive with those of the same chain in this process, once.
-    #[doc(hidden)]
     pub fn share_rows(&self, rows: SharedRows) {
         self.shared_rows.get_or_init(|| rows);
     }

@@ -369,13 +369,11 @@ impl Nest {
 
 impl Archive {
     /// Returns the place of the named chains in this archive's store.
-    #[doc(hidden)]
     pub fn nest(&self) -> Nest {
         Nest(Arc::clone(&self.store))
     }
 
     /// Returns the archive of a named chain, whose pruned history [`Self::sweep`] deletes, too.
-    #[doc(hidden)]
     pub fn open_nested(&self, store: Arc<NestedStore>) -> Arc<Self> {
         let (archive, mut nested) = (Arc::new(Self::new(store)), self.nested.lock());
         nested.retain(|other| other.strong_count() > 0);
@@ -397,7 +395,6 @@ impl Archive {
     }
 
     /// Returns whether the store has all that was appended.
-    #[doc(hidden)]
     pub fn is_flushed(&self) -> bool {
         self.read().layers().all(|layer| layer.head.is_none())
     }

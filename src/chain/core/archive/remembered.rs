@@ -40,7 +40,6 @@ const SOURCE: &[u8] = b"source/";
 
 /// A change of the remembered contracts. It is a format of the log, so new variants go to the end.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum ContractsChange {
     /// Adds the texts that are new.
     Remember {
@@ -55,7 +54,6 @@ pub enum ContractsChange {
 
 /// How much is remembered.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct RememberedSize {
     /// How often all was removed. While this stays the same, the list of contracts only grows.
     pub generation: u64,

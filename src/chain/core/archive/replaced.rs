@@ -16,7 +16,6 @@ pub(super) type ReplacedBlocks = VecDeque<Arc<BlockRecord>>;
 impl Archive {
     /// Notes the blocks that `changes` have removed. Only a reorg leaves them readable, because
     /// tests expect a revert or a reset to erase them.
-    #[doc(hidden)]
     pub fn note_removed(&self, changes: &StateChanges, removed: &[Arc<BlockRecord>]) {
         let Some(point) = changes.revert else { return };
         let mut kept = self.replaced.lock();
@@ -36,7 +35,6 @@ impl Archive {
     }
 
     /// Returns a block that a recent reorg has replaced.
-    #[doc(hidden)]
     pub fn replaced_block(&self, hash: B256) -> Option<Arc<BlockRecord>> {
         self.replaced
             .lock()

@@ -7,7 +7,6 @@ const RECENT_KEY_BYTES: usize = 512;
 
 impl Archive {
     /// Returns the approximate memory of the caches and of the unflushed data, bytes.
-    #[doc(hidden)]
     pub fn spare_bytes(&self) -> usize {
         let recent_keys: usize = self
             .read()
@@ -21,7 +20,6 @@ impl Archive {
     }
 
     /// Flushes, and empties the caches. Reads of earlier blocks are slower afterwards.
-    #[doc(hidden)]
     pub fn free_spare(&self) -> Result<(), StoreError> {
         self.flush()?;
         self.cache.lock().clear();

@@ -56,7 +56,6 @@ impl Archive {
     }
 
     /// Returns whether the store has no pruned history left.
-    #[doc(hidden)]
     pub fn is_swept(&self) -> bool {
         self.sweeper
             .try_lock()

@@ -41,7 +41,6 @@ impl Archive {
     }
 
     /// Returns the traces that a dump has brought for a block.
-    #[doc(hidden)]
     pub fn loaded_traces(&self, number: u64) -> Result<Option<Bytes>, StoreError> {
         {
             let inner = self.read();
@@ -61,13 +60,11 @@ impl Archive {
     }
 
     /// Returns the cached traces of a block, or of one that it has replaced.
-    #[doc(hidden)]
     pub fn cached_traces(&self, number: u64) -> Option<Bytes> {
         self.trace_cache.lock().blocks.get(&number).cloned()
     }
 
     /// Caches the traces of a block, if there is room. Branches, of which there may be thousands, have none.
-    #[doc(hidden)]
     pub fn cache_traces(&self, number: u64, traces: Bytes) {
         let mut cache = self.trace_cache.lock();
         if let Some(replaced) = cache.blocks.remove(&number) {
@@ -81,7 +78,6 @@ impl Archive {
     }
 
     /// Brings the caches of this chain and of its named chains down to their present limits.
-    #[doc(hidden)]
     pub fn trim_caches(&self) {
         let nested = self.nested.lock().clone();
         for archive in nested.iter().filter_map(std::sync::Weak::upgrade) {
@@ -95,7 +91,6 @@ impl Archive {
     }
 
     /// Removes the cached traces of blocks that are not among `numbers`.
-    #[doc(hidden)]
     pub fn keep_cached_traces(&self, numbers: &std::ops::RangeInclusive<u64>) {
         let mut cache = self.trace_cache.lock();
         cache.blocks.retain(|number, _| numbers.contains(number));

@@ -21,9 +21,7 @@ pub(crate) use record::StateVersion;
 pub use record::{BlockRecord, ReceiptRecord};
 pub(crate) use rlp::encode_block;
 pub(crate) use slot::beacon_slot;
-#[doc(hidden)]
 pub use slot::next_slot;
-#[doc(hidden)]
 pub use slot_changes::{SlotChange, SlotChangeCache};
 
 /// The largest RLP of a block in bytes, from Osaka on (EIP-7934).

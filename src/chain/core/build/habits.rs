@@ -28,9 +28,8 @@ const EARLIER_HABITS_MAX: usize = 256;
 
 impl Chain {
     /// Returns the habits in this node's config.
-    #[doc(hidden)]
     pub fn habits(&self) -> Habits {
-        self.spec.local().habits
+        self.spec.local.habits
     }
 
     /// Returns the order in which this node's blocks take transactions from the pool.
@@ -52,7 +51,6 @@ impl Chain {
     }
 
     /// Returns the spec with the habits under which a stored block was executed.
-    #[doc(hidden)]
     pub fn spec_of(&self, block: &BlockRecord) -> Cow<'_, ChainSpec> {
         let (mut spec, mut earlier) = (
             Cow::Borrowed(&*self.spec),
@@ -60,20 +58,19 @@ impl Chain {
         );
         if let Some((_, habits)) = earlier.find(|(last_version, _)| block.version <= *last_version)
         {
-            spec.to_mut().local_mut().habits_in_force = *habits;
+            spec.to_mut().local.habits_in_force = *habits;
         }
         spec
     }
 
     /// Copies the logged habits into the spec. This must follow whatever replaces either of them.
     pub(crate) fn follow_logged_habits(&mut self) {
-        if self.spec.local().habits_in_force != self.appendix.habits {
-            Arc::make_mut(&mut self.spec).local_mut().habits_in_force = self.appendix.habits;
+        if self.spec.local.habits_in_force != self.appendix.habits {
+            Arc::make_mut(&mut self.spec).local.habits_in_force = self.appendix.habits;
         }
     }
 
     /// Returns the entry that puts this node's habits in force for the next blocks, which are `imported` or mined.
-    #[doc(hidden)]
     pub fn unlogged_habits(&self, imported: &[Arc<ImportedBlock>]) -> Option<Extension> {
         let mut wanted = self.habits().logged;
         // Every dev chain imports what `--like anvil` has exported. A chain of geth's genesis file checks blocks as geth does.
@@ -101,7 +98,6 @@ impl Chain {
     }
 
     /// Returns the lowest gas price that the pool accepts, in wei.
-    #[doc(hidden)]
     pub fn min_pool_price(&self) -> u128 {
         if self.habits().pools_underpriced && !self.settings.automine {
             return 0;
@@ -110,23 +106,20 @@ impl Chain {
     }
 
     /// Returns the default gas price of a client or of the config, in wei.
-    #[doc(hidden)]
     pub fn chosen_gas_price(&self) -> Option<u128> {
         let changed = self.appendix.default_gas_price.map(u128::from);
         changed.or(self.spec.dev.default_gas_price)
     }
 
     /// Returns the write that gives the next block the base fee that the user has chosen, unless it would have that fee anyway.
-    #[doc(hidden)]
     pub fn return_to_chosen_base_fee(&self) -> Option<Write> {
-        let base_fee = self.configured_spec().local().chosen_base_fee?;
+        let base_fee = self.configured_spec().local.chosen_base_fee?;
         let differs =
             self.head.header.base_fee_per_gas.is_some() && base_fee != self.next_base_fee();
         differs.then_some(Write::Cheat(Cheat::SetNextBlockBaseFee { base_fee }))
     }
 
     /// Returns the write that gives a chain without blocks the genesis block that Hardhat would create now.
-    #[doc(hidden)]
     pub fn renewed_genesis(&self, now_ms: u64) -> Option<Write> {
         let mut header = self.head.header.clone();
         if self.fork.is_some() || header.number != self.spec.genesis.number {

@@ -70,7 +70,6 @@ pub struct BuiltBlock {
 
 impl BuiltBlock {
     /// Returns the block's number, and the state after it.
-    #[doc(hidden)]
     pub fn numbered_state(&self) -> (u64, State) {
         (self.block.header.number, self.state.clone())
     }
@@ -300,7 +299,6 @@ impl Chain {
     }
 
     /// Returns what the transactions of recently executed blocks have changed in storage.
-    #[doc(hidden)]
     pub fn slot_changes(&self) -> &SlotChangeCache {
         &self.slot_changes
     }

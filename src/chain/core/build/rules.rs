@@ -13,7 +13,6 @@ use std::sync::Arc;
 /// The departures from Ethereum's rules of blocks. The default has none.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct BlockRules {
     /// Whether blocks that are mined within one second have the same timestamp.
     pub shares_seconds: bool,
@@ -35,7 +34,7 @@ impl Chain {
     pub fn wanted_block_rules(&self, imported: &[Arc<ImportedBlock>]) -> BlockRules {
         let (rules, head) = (self.appendix.block_rules, &self.head.header);
         let configured = self.configured_spec();
-        let shares_seconds = configured.local().shares_seconds;
+        let shares_seconds = configured.local.shares_seconds;
         let shares_seconds = shares_seconds.unwrap_or(rules.shares_seconds);
         // EIP-1559 never lowers a base fee to 0, so a flag, a genesis file or a cheat has set it.
         let is_free = head.base_fee_per_gas == Some(0)

@@ -58,7 +58,6 @@ pub struct Reorg {
 
 /// The work that the newest block has left.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Due {
     /// Blocks are to be replaced.
     Reorg(Reorg),

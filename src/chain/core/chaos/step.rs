@@ -14,7 +14,6 @@ const ORDERED_MAX: u32 = 1_000;
 
 /// A change of the chain by a chaos URL. New variants go to the end.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum ChaosStep {
     /// Sets the reorgs of a URL.
     Plan {

@@ -134,7 +134,6 @@ impl Chain {
 
     /// Returns the entry that keeps the clock running after a rollback to `target`, if the clock
     /// was set back to before that block.
-    #[doc(hidden)]
     pub fn keeping_earlier_time(&self, target: &BlockRecord) -> Option<Extension> {
         let time = self.earliest_time();
         (self.appendix.habits.time_goes_back && time < target.header.timestamp)

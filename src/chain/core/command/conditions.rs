@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 
 /// The conditions for accepting a transaction.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Conditions {
     /// The lowest and the highest number of the newest block.
     pub block_number: (Option<u64>, Option<u64>),

@@ -31,7 +31,6 @@ const NAMED_FORMAT: u8 = 4;
 
 /// A change of the chain that is newer than version 0.2.0. New variants go to the end.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Extension {
     /// Cheats that set balances, nonces, code or storage. They take effect in order, and either all or none of them.
     AccountCheats(Vec<Cheat>),
@@ -85,48 +84,35 @@ pub enum Extension {
     /// Keeps the outcomes of this many requests. Only the leader makes this entry.
     KeepOutcomes(u64),
     /// Changes the named chains of the cluster.
-    #[doc(hidden)]
     Catalogue(#[serde(with = "crate::wire::json")] Arc<CatalogueChange>),
     /// Moves a fork to a newer block of its network, and keeps its changes. Only version 0.4.0 writes it.
-    #[doc(hidden)]
     Refresh(Arc<Refresh>),
     /// Changes the settings of the cluster, or what a chain has taken from them.
-    #[doc(hidden)]
     Policy(Arc<PolicyChange>),
     /// From here on, a load keeps the snapshots whose blocks it does not replace.
-    #[doc(hidden)]
     LoadsKeepSnapshots,
     /// Does what [`Self::Refresh`] does, and goes on to the number and the time that the fork had reached.
-    #[doc(hidden)]
     RefreshOnward(Arc<Refresh>),
     /// Sets the habits of another dev node that later entries follow.
-    #[doc(hidden)]
     SetHabits(#[serde(with = "crate::wire::json")] LoggedHabits),
     /// Replaces the configured default gas price, in wei.
-    #[doc(hidden)]
     SetDefaultGasPrice(u64),
     /// Asks the leader to compute a write. The log has only that write.
-    #[doc(hidden)]
     Intent(Intent),
     /// Asks the leader to keep a [memo](crate::memo) with the request. The log has only the outcomes that store it.
-    #[doc(hidden)]
     Memo(Bytes),
     /// Asks the leader to apply rules to a command. The log has only the resulting entries.
-    #[doc(hidden)]
     Ruled(Box<RuledCommand>),
     /// Adds transactions to the pool, where they replace others at any price. Only the leader makes
     /// this entry.
-    #[doc(hidden)]
     Replacements(Vec<Arc<SignedTransaction>>),
     /// Does what [`Self::SetHabits`] and [`Self::SetBlockRules`] do, and leaves a new chain new.
-    #[doc(hidden)]
     AdoptHabits(
         #[serde(with = "crate::wire::json")] LoggedHabits,
         BlockRules,
     ),
     /// Lets the next block go back to this time. It accompanies a rollback to a block from before
     /// the clock was set back.
-    #[doc(hidden)]
     KeepEarlierTime(u64),
     /// Makes the token with this name valid again after a restore has suspended it.
     ResumeToken(String),
@@ -179,7 +165,6 @@ pub struct Envelope {
 
 impl Envelope {
     /// The number of bytes that [`Self::of_named`] adds.
-    #[doc(hidden)]
     pub const NAMED_BYTES: usize = 9;
 
     /// Encodes the envelope: the format byte and the extension, if there is one, then the entry.
@@ -209,13 +194,11 @@ impl Envelope {
     }
 
     /// Returns the payload with which the log carries an entry of a named chain.
-    #[doc(hidden)]
     pub fn of_named(number: u64, entry: &[u8]) -> Vec<u8> {
         [&[NAMED_FORMAT], &number.to_be_bytes()[..], entry].concat()
     }
 
     /// Returns the chain's number and the entry in such a payload.
-    #[doc(hidden)]
     pub fn named_in(bytes: &[u8]) -> Option<(u64, &[u8])> {
         let (number, entry) = bytes.strip_prefix(&[NAMED_FORMAT])?.split_first_chunk()?;
         Some((u64::from_be_bytes(*number), entry))
@@ -271,7 +254,6 @@ impl Chain {
     }
 
     /// Returns whether applying an envelope to this chain may take more than some milliseconds.
-    #[doc(hidden)]
     pub fn takes_long(&self, envelope: &Envelope) -> bool {
         match (&envelope.entry.body, &envelope.extension) {
             (Body::Cheat(Cheat::Revert { id }), None) => !self.is_recent_snapshot(*id),

@@ -6,7 +6,7 @@ use crate::{
     facts::Facts,
     fork::RulesSource,
     l2::{Family, L2Rules},
-    spec::{ChainSpec, ForkSchedule, GenesisSpec, Hardfork},
+    spec::{ChainSpec, ForkSchedule, GenesisSpec, Hardfork, LocalOptions},
     wire,
 };
 use alloy::{consensus::Header, primitives::B256};
@@ -247,7 +247,11 @@ impl ForkBase {
         {
             dev.extra_data = header.extra_data.clone();
         }
-        let mut spec = ChainSpec {
+        ChainSpec {
+            local: LocalOptions {
+                habits: configured.local.habits,
+                ..LocalOptions::default()
+            },
             chain_id: self.chain_id,
             network_id: network_id.unwrap_or(self.chain_id),
             forks,
@@ -263,8 +267,6 @@ impl ForkBase {
                 ..configured.genesis.clone()
             },
             ..configured.clone()
-        };
-        spec.local_mut().habits = configured.local().habits;
-        spec
+        }
     }
 }

@@ -11,7 +11,6 @@ use serde::{Deserialize, Serialize};
 
 /// A change that the leader computes. New variants go to the end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Intent {
     /// Removes the blocks after this one.
     SetHead(u64),

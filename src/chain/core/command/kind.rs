@@ -18,7 +18,6 @@ const MANY_CHANGES: usize = 64;
 
 /// What a client's command does to the size of a chain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Growth {
     /// It removes something, or only completes such a call, so even a full chain accepts it.
     Frees,
@@ -93,7 +92,6 @@ impl Command {
     }
 
     /// Returns what the command does to the size of a chain.
-    #[doc(hidden)]
     pub fn growth(&self) -> Growth {
         self.kind().growth
     }
@@ -114,7 +112,6 @@ const CHAOS: Kind = Kind::since(
 
 impl Extension {
     /// Returns the protocol that a member needs to understand the extension.
-    #[doc(hidden)]
     pub fn protocol(&self) -> u32 {
         self.kind().requirement.protocol()
     }

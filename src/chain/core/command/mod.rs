@@ -40,7 +40,6 @@ pub use envelope::{Command, Envelope, Extension};
 pub use fork::{ForkBase, ForkPoint, LiveNetwork};
 pub use protocol::Requirement;
 pub use start::{SettingsChange, StartStep};
-#[doc(hidden)]
 pub use {
     conditions::Conditions,
     intent::Intent,

@@ -11,7 +11,6 @@ use serde::{Deserialize, Serialize};
 
 /// A decision that a command leaves to the leader. New variants go to the end.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Rule {
     /// A transaction is completed or admitted in another way.
     Send(SendRule),
@@ -62,7 +61,6 @@ pub enum Rule {
 
 /// A rule with which a transaction can still share a block with others. New variants go to the end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum SendRule {
     /// The estimate is the lowest gas that works.
     EstimatesExactly,
@@ -122,7 +120,6 @@ impl RuledCommand {
 
 impl Command {
     /// Adds rules to a plain command. Rules that cannot concern its kind are left out.
-    #[doc(hidden)]
     pub fn with_rules(mut self, mut rules: Vec<Rule>) -> Self {
         if self.transaction_mut().is_none() {
             rules.retain(|rule| !matches!(rule, Rule::Send(_)));
@@ -138,7 +135,6 @@ impl Command {
     }
 
     /// Returns the command's rules.
-    #[doc(hidden)]
     pub fn rules(&self) -> &[Rule] {
         match self {
             Self::Extension(Extension::Ruled(ruled)) => &ruled.rules,
@@ -147,7 +143,6 @@ impl Command {
     }
 
     /// Returns a copy of the command without its rules.
-    #[doc(hidden)]
     pub fn without_rules(&self) -> Self {
         match self {
             Self::Extension(Extension::Ruled(ruled)) => ruled.plain(),
@@ -156,7 +151,6 @@ impl Command {
     }
 
     /// Returns the transaction that a plain command sends, at once or through a chaos URL.
-    #[doc(hidden)]
     pub fn transaction_mut(&mut self) -> Option<&mut Write> {
         match self {
             Self::Write(

@@ -39,7 +39,6 @@ pub struct Moment<'a> {
 
 impl Command {
     /// Returns whether the command has to be turned into [steps](Self::next_step).
-    #[doc(hidden)]
     pub fn has_steps(&self) -> bool {
         matches!(self, Self::Extension(Extension::Intent(_)))
             || self
@@ -49,7 +48,6 @@ impl Command {
     }
 
     /// Returns the next step. The command in it has no steps of its own.
-    #[doc(hidden)]
     pub fn next_step(&self, moment: Moment<'_>) -> Result<Step, Rejection> {
         match self {
             Self::Extension(Extension::Intent(intent)) => intent.step(moment),

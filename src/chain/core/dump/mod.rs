@@ -32,7 +32,6 @@ mod json;
 pub mod load;
 mod marks;
 mod read;
-#[doc(hidden)]
 pub mod recorded;
 mod records;
 #[cfg(test)]
@@ -288,7 +287,6 @@ impl Dump {
 
     /// Estimates the memory of the accounts, codes and slots that a load would add to a chain.
     /// Without a chain it counts all of them, which is faster.
-    #[doc(hidden)]
     pub fn added_state_bytes(&self, chain: Option<&Chain>) -> usize {
         const ACCOUNT_BYTES: usize = 200;
         const SLOT_BYTES: usize = 160;
@@ -330,7 +328,6 @@ impl Dump {
     }
 
     /// Returns the write that sets the clock back as far as that of the dumped chain.
-    #[doc(hidden)]
     pub fn clock_setting(&self, now_ms: u64) -> Option<Write> {
         let timestamp = (now_ms / 1000).saturating_add_signed(self.praline.as_ref()?.clock_offset?);
         Some(Write::Cheat(Cheat::SetTime { timestamp, now_ms }))

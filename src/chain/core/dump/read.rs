@@ -64,7 +64,6 @@ impl Dump {
     }
 
     /// Returns the steps that merge the dump into this chain. The chain's blocks up to `last_kept` stay.
-    #[doc(hidden)]
     pub fn merging_steps(
         &self,
         chain: &Chain,
@@ -94,7 +93,6 @@ impl Dump {
     }
 
     /// Returns the numbers and hashes of the blocks with transactions that a load brings to this chain.
-    #[doc(hidden)]
     pub fn blocks_with_transactions(&self, chain: &Chain) -> Vec<(u64, B256)> {
         let blocks = self.blocks_for(chain).into_iter();
         let blocks = blocks.filter(|(_, (_, block))| !block.transactions.is_empty());

@@ -18,6 +18,7 @@ const BLOCK_BYTES_MAX: usize = 10 << 20;
 /// The calls of a transaction. Its fields are a stored format.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Trace {
+    /// The calls, in the order in which they began.
     pub calls: Vec<Call>,
     /// From Amsterdam on: the gas for execution, the gas for state, and the refund.
     pub gas_by_kind: Option<[u64; 3]>,
@@ -26,16 +27,23 @@ pub struct Trace {
 /// A call or a creation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Call {
+    /// The number of calls that enclose it.
     pub depth: usize,
+    /// The instruction that has made the call.
     pub kind: Kind,
+    /// The caller.
     pub from: Address,
+    /// The called or created account.
     pub to: Address,
+    /// The transferred wei.
     pub value: U256,
     /// Empty in the first call, whose input is the transaction's.
     pub input: Bytes,
+    /// The returned data, or the code that a creation has deployed.
     pub output: Bytes,
     /// Without the transaction's intrinsic gas, like `gas_used`.
     pub gas: u64,
+    /// The gas that the call and its inner calls have used.
     pub gas_used: u64,
     /// The name of revm's result, whose numbers change between its versions.
     pub status: String,
@@ -43,6 +51,7 @@ pub struct Call {
     pub error: Option<String>,
     /// `false` if that is not known.
     pub is_precompile: bool,
+    /// The logs that the call has emitted itself.
     pub logs: Vec<LogPlace>,
     /// The contract, the recipient and the amount of a SELFDESTRUCT that ended the call.
     pub destruction: Option<(Address, Address, U256)>,
@@ -51,6 +60,7 @@ pub struct Call {
 /// The kind of a call, with the names of geth and anvil.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "UPPERCASE")]
+#[expect(missing_docs, reason = "the names of instructions")]
 pub enum Kind {
     Call,
     StaticCall,
@@ -70,6 +80,7 @@ pub struct LogPlace {
 }
 
 impl Kind {
+    /// All kinds.
     pub const ALL: [Self; 6] = [
         Self::Call,
         Self::StaticCall,
@@ -79,6 +90,7 @@ impl Kind {
         Self::Create2,
     ];
 
+    /// Returns the same kind in revm's terms.
     pub fn of_revm(self) -> CallKind {
         match self {
             Self::Call => CallKind::Call,
@@ -197,6 +209,7 @@ impl Encoder {
         self.bytes == 0
     }
 
+    /// Returns the stored form of the block's traces.
     pub fn finish(self, block_hash: B256) -> Bytes {
         // Writing into memory cannot fail.
         let bytes = postcard::to_extend(&self.traces, block_hash.to_vec());

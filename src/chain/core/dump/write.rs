@@ -80,7 +80,6 @@ type Source<'a> = (
 );
 
 /// Writes a chain with the traces that its source gives.
-#[doc(hidden)]
 pub fn write_buffered(
     source: Source<'_>,
     options: Options,
@@ -104,7 +103,7 @@ fn write_all(
 ) -> Result<(), DumpError> {
     let (head, origin) = (chain.head(), Origin::of(chain));
     let mut listing = Listing::new(chain.state(), &origin);
-    if chain.spec().local().habits.dumps_cleared_slots && chain.fork().is_none() {
+    if chain.spec().local.habits.dumps_cleared_slots && chain.fork().is_none() {
         let (oldest, newest) = (archive.horizon().version, chain.version());
         listing.add_cleared(archive.changed_between(newest, oldest, newest)?.storage);
     }

@@ -43,7 +43,6 @@ pub(crate) fn of_authorization(signature: &[u8]) -> Bytes {
 
 /// Sets the impersonated accounts as authorities of the authorizations with impersonated signatures. `signed`: the
 /// transaction's authorizations as they were signed.
-#[doc(hidden)]
 pub fn impersonate_authorities(
     transaction: &mut TxEnv,
     signed: Option<&[SignedAuthorization]>,
@@ -72,7 +71,6 @@ fn signature_of(signed: &SignedAuthorization) -> Vec<u8> {
 }
 
 /// Wraps the precompile if there are impersonated signatures.
-#[doc(hidden)]
 pub fn impersonate(precompiles: &mut PrecompilesMap, signatures: &Signatures) {
     if signatures.is_empty() {
         return;

@@ -48,8 +48,8 @@ pub fn block_environment(spec: &ChainSpec, chain_id: u64, header: &Header) -> Ev
     let mut environment = strict_environment(spec, chain_id, header);
     let config = &mut environment.cfg_env;
     config.disable_eip3607 = true;
-    config.tx_chain_id_check = !spec.local().habits.accepts_any_chain_id;
-    if spec.local().habits_in_force.contracts_see_chain_one {
+    config.tx_chain_id_check = !spec.local.habits.accepts_any_chain_id;
+    if spec.local.habits_in_force.contracts_see_chain_one {
         (config.chain_id, config.tx_chain_id_check) = (1, false);
     }
     limit_code(spec, config);
@@ -82,7 +82,6 @@ pub fn call_environment(
 }
 
 /// Gives a call the cap on execution that a transaction has, so that it predicts that transaction.
-#[doc(hidden)]
 pub fn cap_execution(config: &mut CfgEnv, spec: &ChainSpec, rules: &ForkRules) {
     if rules.is_active(Hardfork::Amsterdam) {
         config.tx_gas_limit_cap = Some(spec.gas_caps(rules).execution);

@@ -78,7 +78,6 @@ impl From<ExecutionError> for Rejection {
 
 /// The reason why a transaction is not included in the block.
 #[derive(Debug)]
-#[doc(hidden)]
 pub enum Exclusion {
     /// The transaction is invalid on this state.
     Invalid(String),
@@ -97,7 +96,6 @@ pub enum Exclusion {
 }
 
 /// Provides the transactions of a block, each after the execution of the one before.
-#[doc(hidden)]
 pub trait TransactionSource {
     /// Returns the next transaction.
     fn next(&mut self) -> Option<Arc<SignedTransaction>>;
@@ -111,7 +109,6 @@ pub trait TransactionSource {
 
 /// The result of executing a block.
 #[derive(Debug)]
-#[doc(hidden)]
 pub struct ExecutionOutput {
     /// The included transactions.
     pub(crate) transactions: Vec<Arc<SignedTransaction>>,
@@ -131,19 +128,24 @@ pub struct ExecutionOutput {
 }
 
 /// The inputs of a block's execution besides its transactions.
-#[doc(hidden)]
 #[derive(derive_more::Debug)]
 #[debug("BlockInput({})", header.number)]
 pub struct BlockInput<'a> {
+    /// The chain's rules.
     pub spec: &'a ChainSpec,
+    /// The chain id in force, which a cheat may have changed.
     pub chain_id: u64,
     /// The header, with all fields that do not depend on the execution.
     pub header: &'a Header,
+    /// The uncles, which get a reward before the merge.
     pub ommers: &'a [Header],
+    /// The withdrawals, from Shanghai on.
     pub withdrawals: Option<&'a Withdrawals>,
+    /// The source of `BLOCKHASH`.
     pub block_hash: BlockHashes<'a>,
     /// The impersonated signatures.
     pub signatures: &'a Signatures,
+    /// How strictly the transactions are checked.
     pub validation: ValidationMode,
     /// The time limit; `None` for a block that is in the log.
     pub limit: Option<TimeLimit<'a>>,
@@ -173,7 +175,6 @@ fn execution_context<'a>(input: &BlockInput<'a>) -> EthBlockExecutionCtx<'a> {
 }
 
 /// Executes a block on `overlay`, and records what it reads.
-#[doc(hidden)]
 pub fn execute_recording(
     input: &BlockInput<'_>,
     overlay: &mut StateOverlay,

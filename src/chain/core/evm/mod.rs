@@ -7,29 +7,20 @@
 //! - A block of the log runs without this node's limits and cannot be cancelled, so all nodes get the same result.
 //! - A failed read of the state aborts the run. It never counts as zero, nor as a failed transaction.
 
-#[doc(hidden)]
 pub mod block_access_list;
 pub(crate) mod block_start;
-#[doc(hidden)]
 pub mod console;
 #[cfg(feature = "native-crypto")]
 mod crypto;
 mod dao;
 pub mod ecrecover;
-#[doc(hidden)]
 pub mod environment;
 pub mod execute;
-#[doc(hidden)]
 pub mod given_transactions;
-#[doc(hidden)]
 pub mod intrinsic;
-#[doc(hidden)]
 pub mod overlay_database;
-#[doc(hidden)]
 pub mod precompiles;
-#[doc(hidden)]
 pub mod strict;
-#[doc(hidden)]
 pub mod system_calls;
 
 /// Limits the time and the memory for executing a block while it is built.

@@ -21,7 +21,9 @@ use std::collections::BTreeSet;
 /// The accounts, slots, codes and block hashes that an execution read.
 #[derive(Clone, Debug)]
 pub struct AccessRecord {
+    /// The accounts and their slots.
     pub touched: Touched,
+    /// The hashes of the codes.
     pub codes: BTreeSet<B256>,
     /// The oldest block whose hash was read; the executed block if none was.
     pub oldest_block: u64,
@@ -49,7 +51,9 @@ pub fn revm_account(account: AccountInfo) -> RevmAccountInfo {
 #[derive(derive_more::Debug)]
 #[debug("OverlayDatabase")]
 pub struct OverlayDatabase<'a> {
+    /// The changes so far.
     pub overlay: &'a mut StateOverlay,
+    /// The source of `BLOCKHASH`.
     pub block_hash: BlockHashes<'a>,
     /// Whether touched empty accounts are removed (EIP-161).
     pub clears_empty_accounts: bool,

@@ -156,7 +156,7 @@ impl StrictRules {
         let is_strict = validation.is_import();
         Self {
             is_strict,
-            skips_mocks: !is_strict && spec.local().habits_in_force.skips_mocked_system_calls,
+            skips_mocks: !is_strict && spec.local.habits_in_force.skips_mocked_system_calls,
             has_net_gas: is_strict && has_net_gas(spec, rules),
             l2: spec.forks.l2(),
         }

@@ -39,7 +39,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 pub use base::{ForkChoices, LiveAnswers, LiveError};
 pub(crate) use genesis::genesis_parts_except;
-pub use network::{RulesSource, hardfork_at};
+pub use network::RulesSource;
 pub use own_precompiles::own_precompiles_of;
 
 /// The origin of a forked chain.
@@ -132,7 +132,6 @@ impl Chain {
 
     /// Returns whether a transaction on this fork has created the contract at an address that was
     /// unused upstream. A cheat that sets code leaves the nonce at zero.
-    #[doc(hidden)]
     pub fn has_created(&self, address: Address) -> bool {
         let (own, upstream) = (
             self.state.stored_account(address),

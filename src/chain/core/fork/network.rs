@@ -65,16 +65,6 @@ pub(super) struct UpstreamBlock<'a> {
     pub(super) json: &'a Value,
 }
 
-/// Returns the rules of an upstream network at one of its blocks, by the chain id and the header alone.
-pub fn hardfork_at(chain_id: u64, header: &Header) -> Hardfork {
-    let block = UpstreamBlock {
-        chain_id,
-        header,
-        json: &Value::Null,
-    };
-    block.hardfork(block.family(None), &Value::Null).0
-}
-
 impl UpstreamBlock<'_> {
     /// Returns the kind of network: the named one, or else by the chain id or the header.
     pub(super) fn family(&self, named: Option<FamilyName>) -> Family {

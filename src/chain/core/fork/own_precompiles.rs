@@ -131,7 +131,6 @@ impl Network {
 }
 
 /// Lists the precompiles that a network has in addition to Ethereum's, by the network's name.
-#[doc(hidden)]
 pub fn own_precompiles_of(name: &str) -> Option<String> {
     let network = NETWORKS
         .iter()
@@ -150,7 +149,6 @@ pub fn own_precompiles_of(name: &str) -> Option<String> {
 impl Fork {
     /// Gives the network's own precompiles among fetched facts the code that names them. Returns
     /// their messages.
-    #[doc(hidden)]
     pub fn mark_own_precompiles(&self, facts: &mut Facts) -> Vec<String> {
         let live = self.base.network.as_ref();
         let chain_id = live.map_or(self.base.chain_id, |live| live.chain_id);

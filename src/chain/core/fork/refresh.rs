@@ -76,7 +76,6 @@ pub struct Refreshed {
 
 /// What a refresh does, with its effects on contracts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct RefreshReport {
     /// What stays and what ends.
     pub summary: Refreshed,
@@ -152,7 +151,6 @@ fn lacked(state: &State, changes: &BTreeMap<Address, Changed>) -> Vec<FactKey> {
 
 impl Chain {
     /// Returns what a refresh would do, or the facts that it lacks.
-    #[doc(hidden)]
     pub fn try_refresh(&self, refresh: &Refresh) -> Result<RefreshReport, Rejection> {
         self.clone()
             .refresh_onward(refresh, 0, &mut StateChanges::default())

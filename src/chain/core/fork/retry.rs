@@ -29,7 +29,6 @@ impl RetryInput {
 
 impl Chain {
     /// Returns this chain with the facts of a later one, unless that is another fork, or none.
-    #[doc(hidden)]
     pub fn informed_by(&self, later: &Self) -> Option<Self> {
         let is_same_fork = self.fork.as_ref()?.point() == later.fork.as_ref()?.point()
             && self.state.forked_at() == later.state.forked_at()

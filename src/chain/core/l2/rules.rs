@@ -70,7 +70,6 @@ impl Details {
 
 impl Family {
     /// Returns whether the network has a precompile at this address whatever its hardfork is.
-    #[doc(hidden)]
     pub fn adds_precompile(self, address: Address) -> bool {
         let has_p256 = match self {
             Self::Ethereum => false,
@@ -123,7 +122,6 @@ impl L2Rules {
     }
 
     /// Returns a transaction or a call without its tip, if the network charges none.
-    #[doc(hidden)]
     pub fn priced(self, mut run: TxEnv, base_fee: u64) -> TxEnv {
         if self.drops_tips() {
             match &mut run.gas_priority_fee {
@@ -137,7 +135,6 @@ impl L2Rules {
     }
 
     /// Installs the network's opcodes and precompiles in a new EVM. The caller must enable the inspector afterwards.
-    #[doc(hidden)]
     pub fn prepare<D: Database, I>(
         self,
         mut evm: EthEvm<D, I, PrecompilesMap>,
@@ -162,7 +159,6 @@ impl L2Rules {
     }
 
     /// Adds P256VERIFY (RIP-7212), which both families activated before Ethereum did in Osaka, and the input limits.
-    #[doc(hidden)]
     pub fn add_precompiles(self, precompiles: &mut PrecompilesMap) {
         let has_p256 = self.family.adds_precompile(*P256VERIFY.address());
         if has_p256 && precompiles.get(P256VERIFY.address()).is_none() {
@@ -178,7 +174,6 @@ impl L2Rules {
     }
 
     /// Executes a signed transaction; `run` is its EVM environment. Calls pay no L1 fee, and use only [`Self::priced`].
-    #[doc(hidden)]
     pub fn transact<D: Database, I>(
         self,
         evm: &mut EthEvm<D, I, PrecompilesMap>,

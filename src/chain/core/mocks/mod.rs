@@ -45,7 +45,6 @@ pub struct Mock {
 
 /// A change of mocks. Each member computes the new code from its state, so concurrent changes lose nothing.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum MockChange {
     /// Adds a mock to an address, or replaces the one with the same prefix.
     Set(Address, Mock),
@@ -86,7 +85,6 @@ pub fn mock_of(state: &dyn StateRead, address: Address, input: &[u8]) -> Option<
 
 /// Returns the dispatcher of an address without code, in one step.
 #[cfg(feature = "test-utils")]
-#[doc(hidden)]
 pub fn dispatcher_code(address: Address, mocks: impl Iterator<Item = Mock>) -> Bytes {
     let mut dispatcher = Dispatcher::new(address, Original::Empty);
     mocks.for_each(|mock| dispatcher.insert(mock));

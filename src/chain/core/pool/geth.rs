@@ -51,7 +51,6 @@ pub(super) fn check_alone(
 
 impl Pool {
     /// Checks a transaction against its sender's waiting ones, for `--geth-limits`.
-    #[doc(hidden)]
     pub fn check_as_geth(
         &self,
         transaction: &SignedTransaction,

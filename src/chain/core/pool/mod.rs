@@ -43,9 +43,6 @@ pub use crate::limits::defaults::{
     POOL_BYTES_MAX as MAX_BYTES, POOL_TRANSACTIONS_MAX as MAX_TRANSACTIONS,
 };
 
-/// The largest number of transactions from one sender: a load test may fill the whole pool.
-pub const MAX_TRANSACTIONS_PER_SENDER: usize = MAX_TRANSACTIONS;
-
 /// The percentage by which a replacement must raise each fee if one of the two has blobs (geth's
 /// `--blobpool.pricebump`).
 const BLOB_PRICE_BUMP_PERCENT: u128 = 100;
@@ -88,7 +85,6 @@ impl Pool {
     }
 
     /// Returns the percentage by which a replacement must raise each fee.
-    #[doc(hidden)]
     pub fn price_bump_percent(&self) -> u64 {
         let percent = self.changed_price_bump.or(self.price_bump_percent);
         percent.unwrap_or(PRICE_BUMP_PERCENT)
@@ -397,14 +393,12 @@ impl Pool {
     }
 
     /// Returns whether a transaction pays too little to replace the one that has its nonce.
-    #[doc(hidden)]
     pub fn is_underbid(&self, new: &SignedTransaction) -> bool {
         let old = self.by_nonce(new.sender, new.nonce());
         old.is_some_and(|old| !self.outbids(new, old))
     }
 
     /// Adds a transaction as [`Self::insert`] does, but replaces another one at any price.
-    #[doc(hidden)]
     pub fn replace(
         &mut self,
         transaction: Arc<SignedTransaction>,

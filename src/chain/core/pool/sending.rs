@@ -15,7 +15,6 @@ use alloy::{
 
 impl Chain {
     /// Returns the sender of a request. Without `from`, this is the first dev account, as in anvil.
-    #[doc(hidden)]
     pub fn sender_of(&self, request: &TransactionRequest) -> Address {
         let first = || self.accounts().first().copied();
         request.from.or_else(first).unwrap_or_default()
@@ -23,7 +22,6 @@ impl Chain {
 
     /// Completes a request for sending, signing or filling, as the next transaction after those of
     /// `pool`. Its gas comes from `default_gas` in the crate of runs, because that may execute it.
-    #[doc(hidden)]
     pub fn complete_transaction(
         &self,
         mut request: TransactionRequest,
@@ -47,7 +45,6 @@ impl Chain {
     }
 
     /// Gives a request without a price the one that the config or a rule chooses, if there is one.
-    #[doc(hidden)]
     pub fn fill_price(&self, request: &mut TransactionRequest, rules: &[Rule], now_ms: u64) {
         let fork = self.next_rules(self.next_timestamp(now_ms)).fork;
         request.gas_price = self.default_gas_price(request, fork).or(request.gas_price);
@@ -76,7 +73,6 @@ impl Chain {
 
     /// Returns the suggested price of a legacy transaction: the chosen default, or else the next
     /// base fee with the suggested tip. It is always high enough for the pool and the next block.
-    #[doc(hidden)]
     pub fn suggested_gas_price(&self) -> u128 {
         let base_fee = u128::from(self.next_base_fee());
         let price = match self.chosen_gas_price() {
@@ -88,7 +84,6 @@ impl Chain {
 
     /// Checks a transaction against its rules. Returns whether they let it replace a transaction of
     /// `pool`, whatever the pool's own price bump asks for.
-    #[doc(hidden)]
     pub fn check_send_rules(
         &self,
         (sender, transaction): (Address, &dyn Transaction),
@@ -144,7 +139,6 @@ impl Chain {
     }
 
     /// Returns the next block's cap on a transaction's gas (EIP-7825), if `gas` is above it.
-    #[doc(hidden)]
     pub fn exceeded_gas_cap(&self, gas: u64, now_ms: u64) -> Option<u64> {
         let cap = self
             .next_rules(self.next_timestamp(now_ms))

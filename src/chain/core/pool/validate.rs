@@ -48,14 +48,14 @@ pub fn stateless(transaction: &SignedTransaction, rules: &Rules<'_>) -> Result<(
     if transaction.is_deposit() {
         return limits(transaction, rules);
     }
-    if rules.spec.local().habits.has_geths_limits {
+    if rules.spec.local.habits.has_geths_limits {
         geth::check_alone(transaction, &rules.forks)?;
     }
     type_allowed(envelope.ty(), &rules.forks)?;
     if let Some(got) = envelope.chain_id()
         && got != rules.chain_id
-        && !rules.spec.local().habits.accepts_any_chain_id
-        && !rules.spec.local().habits_in_force.contracts_see_chain_one
+        && !rules.spec.local.habits.accepts_any_chain_id
+        && !rules.spec.local.habits_in_force.contracts_see_chain_one
     {
         return Err(Rejection::WrongChainId {
             got,
@@ -102,7 +102,7 @@ pub fn stateless(transaction: &SignedTransaction, rules: &Rules<'_>) -> Result<(
             "intrinsic gas too high: {least} is above the cap of {cap} on execution gas"
         )));
     }
-    if rules.spec.local().habits.has_geths_limits && transaction.tip_cap() == 0 {
+    if rules.spec.local.habits.has_geths_limits && transaction.tip_cap() == 0 {
         return Err(Rejection::InvalidTransaction(
             "transaction gas price below minimum: gas tip cap 0, minimum needed 1".into(),
         ));
@@ -114,16 +114,6 @@ pub fn stateless(transaction: &SignedTransaction, rules: &Rules<'_>) -> Result<(
         ));
     }
     Ok(())
-}
-
-/// Checks nonce and [`funds`] against the sender's account. [`sender_has_code`] checks that the sender is not a
-/// contract.
-pub fn against_account(
-    transaction: &SignedTransaction,
-    account: Option<&AccountInfo>,
-) -> Result<(), Rejection> {
-    against_nonce(transaction, account)?;
-    funds(transaction, account)
 }
 
 /// Checks that the nonce is not used yet.

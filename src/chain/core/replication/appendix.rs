@@ -21,7 +21,6 @@ use std::{collections::BTreeSet, sync::Arc};
 /// The values of a chain that are newer than version 0.2.0.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Appendix {
     /// Whether each snapshot has an entry of its own in the store, instead of a place in each checkpoint.
     pub separate_snapshots: bool,

@@ -295,7 +295,6 @@ impl Chain {
     }
 
     /// Sets the states that another member has computed, by block number. A block with an equal state reuses its hashes.
-    #[doc(hidden)]
     pub fn expect_states(&mut self, states: Option<Arc<std::collections::BTreeMap<u64, State>>>) {
         self.expected = states;
     }

@@ -20,7 +20,6 @@ pub const MAIN: &str = "main";
 pub const NAME_BYTES_MAX: usize = 64;
 
 /// The name of a chain, a branch or a chaos URL, which needs no escapes in a path.
-#[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UrlName(String);
 
@@ -275,7 +274,6 @@ impl Catalogue {
 
 impl Chain {
     /// Returns the named chains of the cluster whose main chain this is.
-    #[doc(hidden)]
     pub fn catalogue(&self) -> &Arc<Catalogue> {
         &self.appendix.catalogue
     }

@@ -250,7 +250,6 @@ impl CheckpointSummary {
     }
 
     /// Decodes the summary and the chain id.
-    #[doc(hidden)]
     pub fn with_chain_id(checkpoint: &[u8]) -> Result<(Self, u64), CheckpointError> {
         let (wire, fork) = decode(checkpoint)?;
         let summary = Self {
@@ -304,7 +303,6 @@ impl Appendix {
     }
 
     /// Returns whether a checkpoint has settings of its cluster, which version 0.4.0 drops.
-    #[doc(hidden)]
     pub fn has_policy(checkpoint: &[u8]) -> Result<bool, CheckpointError> {
         let appendix = decode(checkpoint)?.0.appendix;
         Ok(!appendix.policy.is_empty() || !appendix.catalogue.default_ttl.is_empty())

@@ -15,7 +15,6 @@ pub struct Footprint([usize; 5]);
 
 impl Footprint {
     /// Returns the sum of the parts.
-    #[doc(hidden)]
     pub fn bytes(&self) -> usize {
         self.0.iter().sum()
     }
@@ -29,7 +28,6 @@ impl Footprint {
 }
 
 /// The memory of the old states that a chain's snapshots hold. Each snapshot is compared once, with the one before it.
-#[doc(hidden)]
 #[derive(Debug, Default)]
 pub struct SnapshotSizes {
     /// The snapshots before this id belong to another chain.

@@ -8,7 +8,6 @@ pub(crate) mod checkpoint;
 pub(crate) mod divergence;
 pub(crate) mod footprint;
 pub mod kv;
-#[doc(hidden)]
 pub mod memo;
 pub mod policy;
 pub(crate) mod positions;

@@ -135,7 +135,6 @@ impl Chain {
     }
 
     /// Returns whether the chain has had no entries but the cluster's housekeeping, not even blocks at intervals.
-    #[doc(hidden)]
     pub fn is_untouched(&self) -> bool {
         self.version == self.housekeeping().entries
     }
@@ -264,7 +263,6 @@ impl Chain {
 
     /// Returns why the chain skips some cheats of a change. Those about accounts depend on each other, so they cannot be
     /// checked one by one.
-    #[doc(hidden)]
     pub fn skipped_settings(&self, change: &SettingsChange) -> impl Iterator<Item = Rejection> {
         let settings = change.cheats.iter().filter(|cheat| {
             !matches!(

@@ -7,7 +7,7 @@
 //! Sources: geth's `params/config.go` for the fields of a genesis file, EIP-3675 for the merge, EIP-7840 and EIP-7892
 //! for blob schedules.
 
-use super::{Hardfork, LocalOptions};
+use super::Hardfork;
 use crate::l2::{ArbitrumRules, Details, Family, L2Rules, OpRules};
 use alloy::{
     eips::eip7840::BlobParams,
@@ -44,7 +44,6 @@ pub struct ForkSchedule {
     exact_consolidation_code: bool,
     /// The accounts that the config has added to those of a genesis file; `None` if it adds none to such a file.
     pub(super) added_accounts: Option<Vec<Address>>,
-    pub(super) local: LocalOptions,
 }
 
 /// A [`ForkSchedule`] in `rules.json` and in the config's digest, which depends on the order of fields and variants.
@@ -122,7 +121,6 @@ impl From<StoredSchedule> for ForkSchedule {
             details,
             exact_consolidation_code: stored.exact_consolidation_code,
             added_accounts: stored.added_accounts,
-            local: LocalOptions::default(),
         }
     }
 }

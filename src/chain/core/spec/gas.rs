@@ -50,7 +50,7 @@ impl ChainSpec {
         let has_reservoir = rules.is_active(Hardfork::Amsterdam) && self.limits.block_gas_limit;
         GasCaps {
             // A restart can change this habit, so it decides what is admitted but not how it runs.
-            transaction: if self.local().habits.has_geths_limits {
+            transaction: if self.local.habits.has_geths_limits {
                 caps.transaction
             } else {
                 u64::MAX

@@ -15,7 +15,6 @@ pub struct GenesisJson(Map<String, Value>);
 
 /// What anvil takes from a genesis file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct AnvilGenesis {
     /// The chain id, if the file has one.
     pub chain_id: Option<u64>,
@@ -59,7 +58,6 @@ impl GenesisJson {
     }
 
     /// Returns whether the file lists accounts outside `alloc`, as the output of forge's `vm.dumpState` does.
-    #[doc(hidden)]
     pub fn has_bare_accounts(&self) -> bool {
         self.root(true).get("alloc").is_none()
             && self.0.keys().any(|key| key.parse::<Address>().is_ok())

@@ -35,12 +35,6 @@ pub enum GenesisFileError {
     /// The blob schedule names a fork before Cancun.
     #[error("`config.blobSchedule` names `{0}`, which is not a fork with blobs")]
     BlobFork(String),
-    /// Never returned; kept for compatibility.
-    #[error("`{0}` is too large")]
-    TooLarge(&'static str),
-    /// Never returned; kept for compatibility.
-    #[error("`config.amsterdamTime` is not supported")]
-    Amsterdam,
     /// The chain uses another consensus.
     #[error(
         "`config.{0}` is not supported: blocks are sealed by proof of work or by a beacon chain"

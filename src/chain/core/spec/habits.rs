@@ -4,7 +4,6 @@ use serde::{Deserialize, Serialize};
 
 /// The habits in a node's config. They decide what the leader accepts and builds, and how calls run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 #[allow(clippy::struct_excessive_bools)] // independent habits, not the states of one machine
 pub struct Habits {
     /// The habits that the leader has to log before they apply.
@@ -44,7 +43,6 @@ pub struct Habits {
 /// The habits on which the result of a log entry depends.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-#[non_exhaustive]
 #[allow(clippy::struct_excessive_bools)] // independent habits, not the states of one machine
 pub struct LoggedHabits {
     /// Whether `evm_setTime` decides the time of the next block, which may then be older than its parent.
@@ -72,7 +70,6 @@ pub struct LoggedHabits {
 
 /// How calls and estimates treat the base fee.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum CallBaseFee {
     /// As in geth, a price must reach the base fee, and a call without a price sees a base fee of zero.
     #[default]
@@ -116,7 +113,6 @@ impl Habits {
 
 impl LoggedHabits {
     /// Returns only the habits that a member of version 0.6.0 knows.
-    #[doc(hidden)]
     pub fn without_newest(self) -> Self {
         Self {
             reuses_snapshot_ids: false,

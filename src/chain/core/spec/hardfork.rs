@@ -17,7 +17,6 @@ macro_rules! hardforks {
             $($fork,)+
             /// Amsterdam as earlier versions ran it: without access lists, slot numbers, predeploys and a reservoir of
             /// state gas. Their chains keep these rules. It has the place and the name that their data uses.
-            #[doc(hidden)]
             #[serde(rename = "Amsterdam")]
             AmsterdamDraft,
             $($(#[$meta])* $later,)+

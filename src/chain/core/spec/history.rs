@@ -13,7 +13,6 @@ const UNITS: [(char, u64); 5] = [
 
 /// A length of history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Window {
     /// The newest blocks, with the head.
     Blocks(u64),
@@ -58,7 +57,6 @@ impl fmt::Display for Window {
 
 /// How much history a chain keeps. The default keeps everything.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct KeepHistory {
     /// The blocks that are kept, with their receipts, logs and states.
     pub blocks: Option<Window>,
@@ -84,7 +82,6 @@ impl KeepHistory {
 
 /// The settings of a config that bound the history.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct HistoryOptions {
     /// `--keep-history`.
     pub keep: Option<Window>,

@@ -5,7 +5,6 @@ mod gas;
 pub(crate) mod genesis;
 mod genesis_json;
 mod geth;
-#[doc(hidden)]
 pub mod habits;
 pub(crate) mod hardfork;
 pub(crate) mod history;
@@ -20,7 +19,7 @@ pub use gas::{CALL_GAS_MIN, GasCaps};
 pub use genesis_json::{AnvilGenesis, GenesisJson};
 pub use geth::{GenesisFile, GenesisFileError};
 pub use hardfork::{Hardfork, UnknownHardfork};
-pub use local::{GenesisSource, LocalOptions, Measures};
+pub use local::LocalOptions;
 pub use options::{DevOptions, PRICE_BUMP_PERCENT};
 
 use crate::accounts::DevAccount;
@@ -156,6 +155,9 @@ pub struct ChainSpec {
     pub limits: EvmLimits,
     /// The options of dev chains.
     pub dev: DevOptions,
+    /// The settings of this node.
+    #[serde(skip)]
+    pub local: LocalOptions,
 }
 
 impl GenesisSpec {
@@ -187,6 +189,7 @@ impl ChainSpec {
             .iter()
             .map(|account| (account.address, rich.clone()));
         Self {
+            local: LocalOptions::default(),
             chain_id: 31337,
             network_id: 31337,
             forks: ForkSchedule::at_genesis(hardfork),
@@ -233,9 +236,7 @@ impl ChainSpec {
         }
         self.genesis.difficulty = GenesisSpec::difficulty_at(hardfork);
         let added_accounts = self.forks.added_accounts.take();
-        let habits = self.local().habits;
         self.forks = ForkSchedule::at_genesis(hardfork);
-        self.local_mut().habits = habits;
         self.forks.added_accounts = added_accounts;
     }
 

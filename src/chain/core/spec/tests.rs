@@ -158,7 +158,7 @@ fn an_error_names_the_key_or_the_cause() {
 fn added_accounts_are_stored_and_local_options_are_not() {
     let plain = ChainSpec::dev(Hardfork::LATEST, 0, Vec::new(), U256::ZERO);
     let mut spec = plain.clone();
-    spec.local_mut().shares_seconds = Some(true);
+    spec.local.shares_seconds = Some(true);
     let bytes = |spec: &ChainSpec| postcard::to_allocvec(spec).unwrap();
     assert_eq!(bytes(&spec), bytes(&plain));
     assert_ne!(spec, plain);

@@ -47,7 +47,6 @@ const READ_BY_GETH: [&str; 13] = [
 impl GenesisJson {
     /// Returns the keys that ask for something and that geth's or anvil's reading skips, apart from
     /// the activations of known hardforks. A `*` stands for any account.
-    #[doc(hidden)]
     pub fn unread_keys(&self, as_geth: bool) -> BTreeSet<String> {
         let file = self.root(true);
         let mut keys = BTreeSet::new();

@@ -144,14 +144,12 @@ impl State {
     }
 
     /// Returns whether a read of this state, or of a clone, returned a guess.
-    #[doc(hidden)]
     pub fn has_guessed(&self) -> bool {
         let missing = self.known.as_ref().and_then(|known| known.missing.as_ref());
         missing.is_some_and(|missing| !missing.is_empty())
     }
 
     /// Returns the list in which this state collects unknown keys.
-    #[doc(hidden)]
     pub fn missing_facts(&self) -> Option<&MissingFacts> {
         self.known.as_ref()?.missing.as_ref()
     }

@@ -26,7 +26,6 @@ pub(crate) use leaf::hashed_address;
 pub use leaf::limit_hash_cache;
 use leaf::{Account, Slot, hashed_slot};
 use praline_chain_hot::{account_info, leaf, trie};
-#[doc(hidden)]
 pub use revm::bytecode::Bytecode;
 use trie::Trie;
 
@@ -38,7 +37,6 @@ pub use diff::StateDiff;
 pub(crate) use known::{OWN_STORAGE, is_ring};
 pub use overlay::StateOverlay;
 pub(crate) use overlay::Unknown;
-#[doc(hidden)]
 pub use size::StateSize;
 pub(crate) use size::unshared_bytes;
 pub use witness::Touched;

@@ -134,7 +134,6 @@ impl StateOverlay {
     }
 
     /// Returns the approximate memory of the accounts and slots that were touched, and of the new codes, bytes.
-    #[doc(hidden)]
     pub fn memory_bytes(&self) -> usize {
         let codes: usize = self.codes.iter().map(|(_, code)| code.len()).sum();
         (self.accounts.len() + self.slots.len()) * TOUCHED_BYTES + codes

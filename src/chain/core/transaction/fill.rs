@@ -130,7 +130,6 @@ pub fn fill(
 }
 
 /// Completes a request as [`fill`] does, and also accepts what the imitated node accepts.
-#[doc(hidden)]
 pub fn fill_with(
     request: TransactionRequest,
     defaults: &Defaults,

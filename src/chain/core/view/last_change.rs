@@ -50,7 +50,6 @@ pub enum LastChange {
 impl View {
     /// Returns the last change of some bits up to a version. It is `None` if the search ends early,
     /// or if that version has other bits, as it has for a call behind pending transactions.
-    #[doc(hidden)]
     pub fn last_change(
         &self,
         bits: &StoredBits,

@@ -32,25 +32,9 @@ pub struct CallBundle {
 /// The first bundle runs in the block of `context`, each further one in the next block. `state`: overrides for all
 /// calls. `after`: a block and the number of its transactions that are replayed first; by default the state is that of
 /// `context`.
+///
+/// `failures` receives the calls that fail.
 pub fn call_many(
-    context: &CallContext<'_>,
-    bundles: &[CallBundle],
-    state: Option<&StateOverride>,
-    after: Option<(&TracedBlock<'_>, usize)>,
-    limits: TraceLimits<'_>,
-) -> Result<Vec<Vec<Result<Bytes, CallError>>>, TraceError> {
-    call_many_noting(
-        context,
-        bundles,
-        state,
-        after,
-        limits,
-        &mut Failures::default(),
-    )
-}
-
-/// Does what [`call_many`] does, and collects the failed calls.
-pub fn call_many_noting(
     context: &CallContext<'_>,
     bundles: &[CallBundle],
     state: Option<&StateOverride>,

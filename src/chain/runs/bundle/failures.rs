@@ -36,7 +36,6 @@ impl Failures {
     }
 
     /// Removes and returns the lines of `console.log`.
-    #[doc(hidden)]
     pub fn take_console_lines(&mut self) -> Vec<String> {
         std::mem::take(&mut self.console).into_lines()
     }

@@ -7,6 +7,5 @@ mod failures;
 mod transactions;
 
 pub use calls::{CallBundle, call_many};
+pub use failures::Failures;
 pub use transactions::{BundleResult, BundleTransactionResult, call_bundle};
-#[doc(hidden)]
-pub use {calls::call_many_noting, failures::Failures, transactions::call_bundle_noting};

@@ -66,16 +66,9 @@ pub struct BundleResult {
 }
 
 /// Runs the transactions in the block of `context`. An invalid transaction fails the whole bundle.
+///
+/// `failures` receives the transactions that fail.
 pub fn call_bundle(
-    context: &CallContext<'_>,
-    transactions: &[SignedTransaction],
-    limits: TraceLimits<'_>,
-) -> Result<BundleResult, TraceError> {
-    call_bundle_noting(context, transactions, limits, &mut Failures::default())
-}
-
-/// Does what [`call_bundle`] does, and collects the failed transactions.
-pub fn call_bundle_noting(
     context: &CallContext<'_>,
     transactions: &[SignedTransaction],
     limits: TraceLimits<'_>,

@@ -32,51 +32,10 @@ pub enum Precision {
 ///
 /// As in geth, the first run has the highest possible gas, and a binary search above the used gas follows. Unlike
 /// there, gas with which an inner call fails that did not fail in the first run is too little, even if it is caught.
+///
+/// The result also covers the `later` blocks in which the transaction may be mined. A contract that
+/// accrues interest, for example, needs more gas a second later.
 pub fn estimate_gas(
-    context: &CallContext<'_>,
-    request: &TransactionRequest,
-    state_overrides: Option<&StateOverride>,
-    block_overrides: Option<&BlockOverrides>,
-) -> Result<u64, CallError> {
-    estimate_gas_with_console(context, request, state_overrides, block_overrides, false).result
-}
-
-/// Does the same as [`estimate_gas`]; `record_console` adds the console's lines.
-pub fn estimate_gas_with_console(
-    context: &CallContext<'_>,
-    request: &TransactionRequest,
-    state_overrides: Option<&StateOverride>,
-    block_overrides: Option<&BlockOverrides>,
-    record_console: bool,
-) -> WithConsole<Result<u64, CallError>> {
-    let (state, block) = (state_overrides, block_overrides);
-    estimate_gas_to(
-        Precision::Tolerant,
-        context,
-        request,
-        state,
-        block,
-        record_console,
-    )
-}
-
-/// Does the same as [`estimate_gas_with_console`], with another precision.
-pub fn estimate_gas_to(
-    precision: Precision,
-    context: &CallContext<'_>,
-    request: &TransactionRequest,
-    state_overrides: Option<&StateOverride>,
-    block_overrides: Option<&BlockOverrides>,
-    record_console: bool,
-) -> WithConsole<Result<u64, CallError>> {
-    let overrides = (state_overrides, block_overrides);
-    estimate_for_sending(precision, context, request, overrides, None, record_console)
-}
-
-/// Does the same as [`estimate_gas_to`], and also covers the later blocks in which the transaction
-/// may be mined. A contract that accrues interest, for example, needs more gas a second later.
-#[doc(hidden)]
-pub fn estimate_for_sending(
     precision: Precision,
     context: &CallContext<'_>,
     request: &TransactionRequest,

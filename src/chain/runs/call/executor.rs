@@ -132,10 +132,7 @@ impl<'a> CallExecutor<'a> {
     /// Other dev nodes accept any price, and take a tip without a fee cap for the cap.
     fn waive_fees(&mut self, overrides: Option<&BlockOverrides>) {
         let EvmEnv { cfg_env, block_env } = &mut self.environment;
-        let (habit, transaction) = (
-            self.spec.local().habits.call_base_fee,
-            &mut self.transaction,
-        );
+        let (habit, transaction) = (self.spec.local.habits.call_base_fee, &mut self.transaction);
         if habit != CallBaseFee::Checked && transaction.gas_price == 0 {
             transaction.gas_price = transaction.gas_priority_fee.unwrap_or_default();
         }

@@ -13,7 +13,6 @@ const STACK_LIMIT: usize = 1024;
 
 /// The halts for which other nodes have words of their own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 #[allow(missing_docs)] // `HALT_NAMES` describes each one
 pub enum HaltKind {
     OutOfGas,

@@ -24,7 +24,7 @@ pub(super) mod overrides;
 pub(super) mod reason;
 pub(super) mod request;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 use alloy::{
     consensus::Header,
@@ -40,15 +40,10 @@ use praline_chain_core::{
 };
 use revm::context::result::{ExecutionResult, Output};
 
-#[doc(hidden)]
 pub use access_list::access_list_with_console;
 pub use access_list::create_access_list;
-pub use estimate::{Precision, estimate_gas, estimate_gas_to, estimate_gas_with_console};
-#[doc(hidden)]
-pub use {
-    default_gas::default_gas, estimate::estimate_for_sending, halt::HaltKind,
-    later_blocks::LaterBlocks,
-};
+pub use estimate::{Precision, estimate_gas};
+pub use {default_gas::default_gas, halt::HaltKind, later_blocks::LaterBlocks};
 
 /// The error of a call, with geth's message.
 #[derive(Debug, thiserror::Error)]

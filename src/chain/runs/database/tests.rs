@@ -3,7 +3,7 @@
 
 use super::*;
 use crate::{
-    bundle::{CallBundle, call_bundle, call_many},
+    bundle::{CallBundle, Failures, call_bundle, call_many},
     call::CallContext,
     trace::{
         CallTracerOptions, TraceError, TraceLimits, TraceMemory, TracedBlock, TracedCall,
@@ -91,8 +91,16 @@ fn what_a_sequence_of_calls_or_transactions_reads_has_one_limit() {
         };
         let tracer = TracerOptions::Call(CallTracerOptions::default());
         for error in [
-            call_many(context, &bundles, None, None, limits).unwrap_err(),
-            call_bundle(context, &bundle, limits).unwrap_err(),
+            call_many(
+                context,
+                &bundles,
+                None,
+                None,
+                limits,
+                &mut Failures::default(),
+            )
+            .unwrap_err(),
+            call_bundle(context, &bundle, limits, &mut Failures::default()).unwrap_err(),
             parity::calls(context, &calls, limits).unwrap_err(),
             trace_block(&block, &tracer, limits).unwrap_err(),
             trace_transaction(&block, COUNT - 1, &tracer, limits).unwrap_err(),
@@ -175,7 +183,15 @@ fn a_thousand_transfers_pass_however_small_the_response_must_be() {
             calls: (0..1_000).map(transfer).collect(),
             block: None,
         }];
-        let results = call_many(context, &bundles, None, None, limits).unwrap();
+        let results = call_many(
+            context,
+            &bundles,
+            None,
+            None,
+            limits,
+            &mut Failures::default(),
+        )
+        .unwrap();
         assert!(results[0].iter().all(Result::is_ok));
     });
 }

@@ -238,17 +238,9 @@ pub enum SimulateError {
 }
 
 /// Simulates the blocks of `request` one after the other.
-#[allow(clippy::needless_pass_by_value)] // a public signature
+///
+/// `failures` receives the calls that fail.
 pub fn simulate(
-    context: SimulateContext<'_>,
-    request: &SimulateRequest,
-) -> Result<Vec<SimulatedBlock>, SimulateError> {
-    simulate_noting(&context, request, &mut Failures::default())
-}
-
-/// Does what [`simulate`] does, and collects the failed calls.
-#[doc(hidden)]
-pub fn simulate_noting(
     context: &SimulateContext<'_>,
     request: &SimulateRequest,
     failures: &mut Failures,

@@ -16,7 +16,6 @@ impl RecordedSize for ConsoleRecorder {
     }
 }
 
-#[doc(hidden)]
 pub use praline_chain_core::evm::console::arguments_of_call;
 
 /// Returns the line that a call prints, if it is a call of the console.

@@ -25,7 +25,6 @@ static FIXED_PRICES: GasTable = gas_table();
 
 /// The execution of a transaction, with its gas.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Costs {
     /// The frames, in the order of their starts.
     pub frames: Vec<Frame>,
@@ -40,7 +39,6 @@ pub struct Costs {
 
 /// An executed instruction.
 #[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
 pub struct Step {
     /// Its place in the frame's execution.
     pub position: Position,

@@ -36,7 +36,6 @@ const READS_MAX: usize = 10_000;
 
 /// What a frame has done.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct FrameEffects {
     /// The instruction that began it, such as `STATICCALL`.
     pub kind: &'static str,
@@ -297,7 +296,6 @@ pub fn of_transaction(
 }
 
 /// Does the same for a call, which may run `before` the transaction with an index in a block.
-#[doc(hidden)]
 pub fn of_call(
     context: &CallContext<'_>,
     call: &TracedCall,

@@ -48,7 +48,6 @@ const RETURNED_BYTES_MAX: usize = 8 << 20;
 const RESULT_BYTES: RangeInclusive<usize> = 32..=1_024;
 
 /// How a frame was called.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct Invocation {
     /// The numbers of the frame and of all inside it, in the order in which they began.
@@ -87,15 +86,12 @@ pub struct Frame {
     /// Whether a mock has ended the frame, so that none of `code` ran.
     pub is_mocked: bool,
     /// What it has computed, if it has failed and the run records [values](Detail::Values).
-    #[doc(hidden)]
     pub operations: Option<Box<Operations>>,
-    #[doc(hidden)]
+    /// How the frame was called.
     pub invocation: Invocation,
     /// In the outermost frame, the failed frames that no chain of `last_call` leads to.
-    #[doc(hidden)]
     pub caught: Vec<Frame>,
     /// In the outermost frame, the last inner frames that have returned, with their operations.
-    #[doc(hidden)]
     pub returned: Vec<Frame>,
     /// A frame that succeeded keeps no jumps.
     way: Way,
@@ -103,7 +99,6 @@ pub struct Frame {
 }
 
 /// What is recorded of a failed frame.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Detail {
     /// Its path, which a stack trace needs.
@@ -133,7 +128,6 @@ impl Frame {
     }
 
     /// Returns whether an outermost frame has failed, or is a batch with a failed item.
-    #[doc(hidden)]
     pub fn has_failure(&self) -> bool {
         self.end != End::Success || self.caught.iter().any(|frame| frame.invocation.is_item)
     }
@@ -400,16 +394,6 @@ fn code_at(database: &mut impl Database, address: Address) -> Option<Bytes> {
 
 /// Returns the outermost frame of a block's transaction, or `None` if it succeeded.
 pub fn of_transaction(
-    block: &TracedBlock<'_>,
-    index: usize,
-    limits: TraceLimits<'_>,
-) -> Result<Option<Frame>, TraceError> {
-    of_transaction_with(Detail::Path, block, index, limits)
-}
-
-/// Does the same as [`of_transaction`] with a chosen detail.
-#[doc(hidden)]
-pub fn of_transaction_with(
     detail: Detail,
     block: &TracedBlock<'_>,
     index: usize,
@@ -419,7 +403,6 @@ pub fn of_transaction_with(
 }
 
 /// Returns the outermost frame of a block's transaction, also if it succeeded.
-#[doc(hidden)]
 pub fn run_transaction(
     detail: Detail,
     block: &TracedBlock<'_>,
@@ -436,16 +419,6 @@ pub fn run_transaction(
 
 /// Returns the outermost frame of a call, or `None` if it succeeds.
 pub fn of_call(
-    context: &CallContext<'_>,
-    call: &TracedCall,
-    limits: TraceLimits<'_>,
-) -> Result<Option<Frame>, TraceError> {
-    of_call_with(Detail::Path, context, call, limits)
-}
-
-/// Does the same as [`of_call`] with a chosen detail.
-#[doc(hidden)]
-pub fn of_call_with(
     detail: Detail,
     context: &CallContext<'_>,
     call: &TracedCall,
@@ -455,7 +428,6 @@ pub fn of_call_with(
 }
 
 /// Returns the outermost frame of a call, also if it succeeds.
-#[doc(hidden)]
 pub fn run_call(
     detail: Detail,
     context: &CallContext<'_>,

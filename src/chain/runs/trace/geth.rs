@@ -75,7 +75,7 @@ fn one(
     bytes_before: usize,
 ) -> Result<String, TraceError> {
     let transaction = block.transaction(index)?;
-    let tracer = Tracer::new(options, replay.logs, limits.step_options())?;
+    let tracer = Tracer::new(options, replay.logs)?;
     let limited = LimitedInspector::new(tracer, limits, bytes_before);
     let (outcome, limited) = replay.inspect(transaction, limited)?;
     let (environment, database) = replay.parts();
@@ -146,11 +146,7 @@ pub fn trace_call(
 ) -> Result<WithConsole<String>, TraceError> {
     let (mut executor, first_log) = executor_before(context, call, before, limits)?;
     let gas = context.gas_limit(&call.request);
-    let mut limited = LimitedInspector::new(
-        Tracer::new(options, first_log, limits.step_options())?,
-        limits,
-        0,
-    );
+    let mut limited = LimitedInspector::new(Tracer::new(options, first_log)?, limits, 0);
     let outcome = executor.inspect_changes(gas, &mut limited);
     let outcome = outcome.map(|(outcome, _)| outcome);
     if let Some(error) = limited.error() {

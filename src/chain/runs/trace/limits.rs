@@ -2,7 +2,7 @@
 
 use super::{
     super::database::StateDatabase,
-    StepOptions, TraceError,
+    TraceError,
     kept::{KeptReplay, KeptReplays},
 };
 use alloy::primitives::{Address, Bytes, Log, U256};
@@ -74,7 +74,6 @@ pub struct TraceMemory {
     reservation: RefCell<Option<Reservation>>,
     /// The same bytes in the budget of the whole process.
     share: RefCell<TraceShare>,
-    step_options: Cell<StepOptions>,
     /// The node's kept replays, and the archive of the request's chain.
     replays: Option<(Arc<KeptReplays>, Weak<Archive>)>,
     /// The one of the traced block, and the chain on which a fork collects its guesses.
@@ -90,14 +89,12 @@ impl TraceMemory {
             state_bytes: Cell::new(0),
             reservation: RefCell::default(),
             share: RefCell::default(),
-            step_options: Cell::default(),
             replays: None,
             kept: RefCell::default(),
         }
     }
 
     /// Lets the request share replays with others that trace blocks of this archive.
-    #[doc(hidden)]
     pub fn sharing(self, replays: Arc<KeptReplays>, archive: Weak<Archive>) -> Self {
         Self {
             replays: Some((replays, archive)),
@@ -129,22 +126,7 @@ impl TraceMemory {
 }
 
 impl TraceLimits<'_> {
-    /// Sets further options for the struct logs of this response.
-    #[doc(hidden)]
-    pub fn set_step_options(&self, options: StepOptions) {
-        if let Some(memory) = self.memory {
-            memory.step_options.set(options);
-        }
-    }
-
-    pub(super) fn step_options(&self) -> StepOptions {
-        self.memory
-            .map(|memory| memory.step_options.get())
-            .unwrap_or_default()
-    }
-
     /// Uses and extends the kept replay of a mined block, wherever the request replays that block.
-    #[doc(hidden)]
     pub fn keep_replay(&self, chain: &Arc<Chain>, block: &BlockRecord) {
         if let Some(memory) = self.memory
             && let Some((replays, archive)) = &memory.replays

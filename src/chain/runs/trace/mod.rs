@@ -25,12 +25,10 @@
 //! *Invariant.* All functions here are pure: the same block and options give the same text. The caller provides the
 //! clock as a [`Stopwatch`].
 
-#[doc(hidden)]
 pub mod batches;
 mod calls;
 pub mod console;
 pub mod costs;
-#[doc(hidden)]
 pub mod effects;
 mod erc7562;
 pub mod failed_run;
@@ -42,7 +40,6 @@ mod kept;
 mod limits;
 mod mined;
 pub mod opcode_gas;
-#[doc(hidden)]
 pub mod operations;
 pub mod otterscan;
 pub mod parity;
@@ -52,7 +49,6 @@ mod prestate;
 pub(crate) mod recorded;
 pub mod rehearsal;
 mod replay;
-#[doc(hidden)]
 pub mod slot_changes;
 mod struct_log;
 #[cfg(test)]
@@ -75,13 +71,12 @@ use std::sync::Arc;
 pub use calls::{CallTracerOptions, FlatCallTracerOptions};
 pub use erc7562::Erc7562Options;
 pub use geth::{TracedCall, trace_block, trace_call, trace_transaction};
-#[doc(hidden)]
 pub use kept::KeptReplays;
 pub use limits::{Stopwatch, TraceLimits, TraceMemory};
 pub use prestate::PrestateTracerOptions;
 pub use recorded::{RecordedBlock, write_traced};
 pub(crate) use replay::replay_to;
-pub use struct_log::{StepOptions, StructLogForm, StructLogOptions};
+pub use struct_log::{StructLogForm, StructLogOptions};
 pub use tracer::TracerOptions;
 
 /// The error of a trace, with geth's message.

@@ -24,7 +24,6 @@ pub use super::jumps::{Jump, Position};
 
 /// A call or a creation that has ended. A list of frames is in the order of their starts.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct Frame {
     /// The index of the frame that began this one, with the instruction that did so.
     pub parent: Option<(usize, Position)>,

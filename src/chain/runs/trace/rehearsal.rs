@@ -120,7 +120,6 @@ pub fn rehearse(
 
 /// Returns whether a failed transaction gets past its failure under `fork`: it succeeds, or reaches a value that a fork
 /// of a network has not fetched.
-#[doc(hidden)]
 pub fn gets_further_under(
     block: &TracedBlock<'_>,
     index: usize,

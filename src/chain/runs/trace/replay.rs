@@ -99,7 +99,7 @@ impl<'a> Replay<'a> {
         let root = block.header.parent_beacon_block_root;
         database.overwrite(root.is_some_and(|root| !root.is_zero()));
         let skips_root = root.is_some()
-            && block.spec.local().habits_in_force.skips_mocked_system_calls
+            && block.spec.local.habits_in_force.skips_mocked_system_calls
             && read(&mut database, BEACON_ROOTS_ADDRESS)?
                 .is_some_and(|account| is_mocked(BEACON_ROOTS_ADDRESS, account.code_hash));
         let none: AnyInspector<'_, 'a> = &mut NoOpInspector;

@@ -51,13 +51,6 @@ pub struct StructLogOptions {
     pub limit: usize,
     /// The form of entries.
     pub form: StructLogForm,
-}
-
-/// Further options, for which the released [`StructLogOptions`] has no fields.
-#[doc(hidden)]
-#[derive(Clone, Copy, Debug, Default)]
-#[non_exhaustive]
-pub struct StepOptions {
     /// Whether an entry leaves out a memory that equals that of the entry before.
     pub only_changed_memory: bool,
     /// Whether the outermost frame has the depth 0 instead of 1.
@@ -96,7 +89,6 @@ impl StructLogForm {
 #[derive(Clone, Debug, Default)]
 pub(super) struct StructLogger {
     options: StructLogOptions,
-    step_options: StepOptions,
     /// The memory that was written last, if entries have only changed memory.
     last_memory: Vec<u8>,
     /// The entries, separated by commas.
@@ -127,10 +119,9 @@ struct OpenEntry {
 }
 
 impl StructLogger {
-    pub(super) fn new(options: StructLogOptions, step_options: StepOptions) -> Self {
+    pub(super) fn new(options: StructLogOptions) -> Self {
         Self {
             options,
-            step_options,
             ..Self::default()
         }
     }
@@ -181,7 +172,7 @@ impl StructLogger {
             slot: None,
             written: None,
         };
-        let depth = self.refunds.len() - usize::from(self.step_options.has_depth_zero);
+        let depth = self.refunds.len() - usize::from(self.options.has_depth_zero);
         let out = &mut self.out;
         if !out.is_empty() {
             out.push(',');
@@ -213,7 +204,7 @@ impl StructLogger {
         if self.options.enable_memory {
             // geth leaves out an empty memory, at which Truffle's debugger stops.
             let memory = interpreter.memory.slice(0..interpreter.memory.size());
-            if !self.step_options.only_changed_memory {
+            if !self.options.only_changed_memory {
                 write_memory(out, &memory, self.options.form);
             } else if self.last_memory != *memory {
                 write_memory(out, &memory, self.options.form);

@@ -8,7 +8,7 @@ use super::{
     keccak::KeccakRecorder,
     limits::{RecordedSize, TraceLimits},
     prestate::{self, PrestateTracerOptions},
-    struct_log::{StepOptions, StructLogOptions, StructLogger},
+    struct_log::{StructLogOptions, StructLogger},
 };
 use alloy::{
     primitives::{Address, Log, U256},
@@ -118,11 +118,7 @@ pub(super) fn gas_members(by_kind: Option<[u64; 3]>, number: fn(u64) -> String) 
 
 impl Tracer {
     /// Creates a tracer. `first_log`: the index in the block of the transaction's first log.
-    pub(super) fn new(
-        options: &TracerOptions,
-        first_log: u64,
-        steps: StepOptions,
-    ) -> Result<Self, TraceError> {
+    pub(super) fn new(options: &TracerOptions, first_log: u64) -> Result<Self, TraceError> {
         let recorder = |options| {
             let mut recorder = CallRecorder::new(options);
             recorder.set_first_log(first_log);
@@ -130,7 +126,7 @@ impl Tracer {
         };
         Ok(match options {
             TracerOptions::StructLogs(options) => {
-                Self::StructLogs(Box::new(StructLogger::new(*options, steps)))
+                Self::StructLogs(Box::new(StructLogger::new(*options)))
             }
             TracerOptions::Call(options) => Self::Call(recorder(*options)),
             TracerOptions::FlatCall(options) => {
@@ -148,9 +144,9 @@ impl Tracer {
             TracerOptions::StateGas => Self::StateGas,
             TracerOptions::Noop => Self::Noop,
             TracerOptions::Mux(tracers) => {
-                let tracers = tracers.iter().map(|(name, options)| {
-                    Ok((name.clone(), Self::new(options, first_log, steps)?))
-                });
+                let tracers = tracers
+                    .iter()
+                    .map(|(name, options)| Ok((name.clone(), Self::new(options, first_log)?)));
                 Self::Mux(tracers.collect::<Result<_, TraceError>>()?)
             }
             #[cfg(feature = "js-tracer")]

@@ -125,16 +125,6 @@ pub fn transaction_tree(
     block: &TracedBlock<'_>,
     index: usize,
     style: TreeStyle,
-    limits: TraceLimits<'_>,
-) -> Result<String, TraceError> {
-    named_transaction_tree(block, index, style, None, limits)
-}
-
-/// Does the same as [`transaction_tree`], with names.
-pub fn named_transaction_tree(
-    block: &TracedBlock<'_>,
-    index: usize,
-    style: TreeStyle,
     names: Option<&dyn TreeNames>,
     limits: TraceLimits<'_>,
 ) -> Result<String, TraceError> {
@@ -163,24 +153,12 @@ fn left_out() -> String {
     format!("  the trace is left out: it has more than {MAX_BYTES} bytes")
 }
 
-/// Does the same as [`call::call`] in one run, and returns the tree of its frames and the console's lines, also after a
-/// failure.
-pub fn call_with_tree(
-    context: &CallContext<'_>,
-    request: &TransactionRequest,
-    state_overrides: Option<&StateOverride>,
-    block_overrides: Option<&BlockOverrides>,
-    style: TreeStyle,
-) -> Result<CallWithTree, CallError> {
-    let overrides = (state_overrides, block_overrides);
-    call_with_named_tree(context, request, overrides, style, None)
-}
-
 /// The result of a call, and its tree.
 pub type CallWithTree = (WithConsole<Result<CallResult, CallError>>, String);
 
-/// Does the same as [`call_with_tree`], with names.
-pub fn call_with_named_tree(
+/// Does the same as [`call::call`] in one run, and returns the tree of its frames and the console's lines, also after a
+/// failure.
+pub fn call_with_tree(
     context: &CallContext<'_>,
     request: &TransactionRequest,
     (state_overrides, block_overrides): (Option<&StateOverride>, Option<&BlockOverrides>),

@@ -3,7 +3,7 @@
 use super::{CliError, MemberError};
 use crate::{
     api::{Identity, Member},
-    config::{BUILTIN_CONFIG, ClusterConfig, DEFAULT_CONFIG_PATH, Settings, owners::Owner},
+    config::{BUILTIN_CONFIG, Config, DEFAULT_CONFIG_PATH, Settings, owners::Owner},
     node::continues_first_rules,
 };
 use std::path::{Path, PathBuf};
@@ -56,7 +56,7 @@ impl Base {
     ) -> Result<(), CliError> {
         let text =
             toml::to_string(&self.joined(identity, members, None)).map_err(MemberError::from)?;
-        let config = ClusterConfig::parse(&text, self.file.as_deref(), &Settings::default())?;
+        let config = Config::parse(&text, self.file.as_deref(), &Settings::default())?;
         if config.cluster_id() == identity.cluster_id || continues_first_rules(&config) {
             return Ok(());
         }

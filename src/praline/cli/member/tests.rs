@@ -1,7 +1,7 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
-use crate::config::ClusterConfig;
+use crate::config::Config;
 use toml::Table;
 
 const BASE: &str = "\
@@ -29,11 +29,11 @@ fn base(text: &str) -> Base {
     }
 }
 
-fn config(text: &str) -> ClusterConfig {
-    ClusterConfig::parse(text, None, &Settings::default()).unwrap()
+fn config(text: &str) -> Config {
+    Config::parse(text, None, &Settings::default()).unwrap()
 }
 
-fn identity_of(config: &ClusterConfig) -> Identity {
+fn identity_of(config: &Config) -> Identity {
     Identity {
         config: [
             ("server.anonymous", json!("read")),
@@ -120,10 +120,10 @@ fn a_config_of_another_chain_is_noticed() {
 #[test]
 fn added_members_need_the_digest_of_the_initial_members_and_an_id_of_their_own() {
     let later = BASE.replace("name = \"b\"", "id = 16\nname = \"b\"");
-    let error = ClusterConfig::parse(&later, None, &Settings::default()).unwrap_err();
+    let error = Config::parse(&later, None, &Settings::default()).unwrap_err();
     assert!(error.to_string().contains("needs `founders`"), "{error}");
     let twice = BASE.replace("name = \"b\"", "id = 1\nname = \"b\"");
-    let error = ClusterConfig::parse(&twice, None, &Settings::default()).unwrap_err();
+    let error = Config::parse(&twice, None, &Settings::default()).unwrap_err();
     assert!(
         error.to_string().contains("1 is already the number of a"),
         "{error}"

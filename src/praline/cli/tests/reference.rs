@@ -7,7 +7,7 @@ use super::{
 };
 use crate::{
     cli::compat,
-    config::{BUILTIN_CONFIG, ClusterConfig, Settings},
+    config::{BUILTIN_CONFIG, Config, Settings},
 };
 use clap::{Arg, Command};
 use std::{fmt::Write as _, fs, path::Path};
@@ -304,7 +304,7 @@ fn the_manual_lists_each_command_flag_variable_and_key() {
 #[test]
 fn the_listed_values_are_the_defaults() {
     let effective = |text: &str| {
-        let mut config = ClusterConfig::parse(text, None, &Settings::default()).unwrap();
+        let mut config = Config::parse(text, None, &Settings::default()).unwrap();
         // A fork warns of these keys even where they have their defaults.
         config.fork.options.choices.unapplied = None;
         format!("{config:?}")

@@ -2,7 +2,7 @@
 
 use super::{ColorChoice, config_of, flags, settings_of};
 use crate::{
-    config::{BUILTIN_CONFIG, ClusterConfig, FilesConfig},
+    config::{BUILTIN_CONFIG, Config, FilesConfig},
     node::DumpFiles,
 };
 use praline_chain::pruning::{KeepHistory, Window};
@@ -42,7 +42,7 @@ fn flags_of_dumps_beat_the_config() {
     let path = |text: &str| Some(PathBuf::from(text));
     let dumps = |words: &[&str], files: &str| {
         let text = format!("[files]\n{files}\n");
-        let config = ClusterConfig::parse(&text, None, &settings_of(words)).unwrap();
+        let config = Config::parse(&text, None, &settings_of(words)).unwrap();
         DumpFiles::from(&config.files)
     };
     let both = "state = \"both.json\"\nstate_interval_seconds = 7";
@@ -73,7 +73,7 @@ fn flags_of_dumps_beat_the_config() {
 fn flags_of_display_and_storage_beat_the_config() {
     let text = "[display]\nverbosity = 2\ncolor = \"never\"\nconsole_log = false\nlog_file = \"x.log\"\n\
                 [storage]\nephemeral = true\n";
-    let config = |words: &[&str]| ClusterConfig::parse(text, None, &settings_of(words)).unwrap();
+    let config = |words: &[&str]| Config::parse(text, None, &settings_of(words)).unwrap();
     let plain = config(&[]);
     assert_eq!(plain.display.verbosity, 2);
     assert!(plain.storage.ephemeral);
@@ -89,14 +89,14 @@ fn flags_of_display_and_storage_beat_the_config() {
 }
 
 /// Returns the settings that apply to a fork: its options, and the parts of the chain spec that are not from upstream.
-fn applied_by_forks(config: &ClusterConfig) -> String {
+fn applied_by_forks(config: &Config) -> String {
     let mut choices = config.fork.options.choices.clone();
     choices.unapplied = None;
     let (spec, mut dev) = (&config.chain, config.chain.dev.clone());
     (dev.clock_from_genesis, dev.create2_deployer) = (false, true);
     let pool = (spec.order, spec.min_gas_price, spec.auto_impersonate);
     let local = (spec.mining, pool, &spec.limits, dev, spec.genesis.coinbase);
-    let habits = (spec.local().shares_seconds, spec.local().habits);
+    let habits = (spec.local.shares_seconds, spec.local.habits);
     format!("{choices:?} {local:?} {habits:?}")
 }
 
@@ -154,7 +154,7 @@ fn a_fork_applies_each_flag_of_the_chain_or_says_that_it_does_not() {
 #[test]
 fn flags_bound_the_history() {
     let kept = |words: &[&str], is_new_chain| {
-        let mut history = config_of(words).unwrap().chain.local().history;
+        let mut history = config_of(words).unwrap().history;
         history.is_new_chain = is_new_chain;
         history.kept()
     };

@@ -2,7 +2,7 @@
 //! `tests/cluster/cli/earlier_programs.rs`, and its npm exports by `tests/npm/surface.test.mjs`.
 
 use super::{flags, ganache};
-use crate::config::{ClusterConfig, Settings};
+use crate::config::{Config, Settings};
 use clap::Command;
 use std::{collections::BTreeSet, fs, path::Path};
 
@@ -36,7 +36,7 @@ fn add_command(command: &Command, path: &str, names: &mut BTreeSet<String>) {
 /// Returns the keys that the config accepts below a header, from its error about an unknown one.
 fn keys_below(header: &str) -> Option<Vec<String>> {
     let text = format!("{header}\nunknown = 1\n");
-    let error = ClusterConfig::parse(&text, None, &Settings::default()).unwrap_err();
+    let error = Config::parse(&text, None, &Settings::default()).unwrap_err();
     let error = error.to_string();
     let (_, expected) = error.split_once("there is no such key; expected")?;
     let keys = expected.lines().next()?.split('`').skip(1).step_by(2);

@@ -1,13 +1,13 @@
 #![allow(clippy::unwrap_used)]
 
-use crate::config::{ClusterConfig, ConfigError, Settings};
+use crate::config::{Config, ConfigError, Settings};
 use alloy::primitives::{Address, U256};
 use praline_chain::spec::Hardfork;
 use serde_json::{Value, json};
 
 const FIRST: &str = "f39Fd6e51aad88F6F4ce6aB8827279cffFb92266";
 
-fn config(file: &Value, keys: &[(&'static str, &str)]) -> Result<ClusterConfig, ConfigError> {
+fn config(file: &Value, keys: &[(&'static str, &str)]) -> Result<Config, ConfigError> {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("genesis.json");
     std::fs::write(&path, file.to_string()).unwrap();
@@ -16,7 +16,7 @@ fn config(file: &Value, keys: &[(&'static str, &str)]) -> Result<ClusterConfig, 
     for (key, text) in keys {
         settings.set_text(key, text, "--flag");
     }
-    ClusterConfig::parse("", None, &settings)
+    Config::parse("", None, &settings)
 }
 
 #[test]

@@ -1,11 +1,9 @@
 //! Tests that each config key is documented and validated, and that paths are relative to the file.
 
 use super::*;
-use crate::config::{
-    ColorChoice,
-    owners::{Owner, setting_of},
-};
+use crate::config::owners::{Owner, setting_of};
 use praline_chain::policy::spec::has_setting;
+use praline_output::ColorChoice;
 
 /// serde names all keys of a table in the error for an unknown key.
 #[test]
@@ -110,7 +108,7 @@ fn files_of_a_process_are_where_the_config_is() {
         + "[files]\nload_state = \"a.json\"\ndump_state = \"/b.json\"\nstate_interval_seconds = 9\n\
            [display]\nverbosity = 3\ncolor = \"never\"\nlog_file = \"x.log\"\n[process]\nthreads = 3\n";
     let path = Path::new("lab/config.toml");
-    let config = ClusterConfig::parse(&text, Some(path), &Settings::default()).unwrap();
+    let config = Config::parse(&text, Some(path), &Settings::default()).unwrap();
     let files = config.files.clone();
     assert_eq!(files.load_state.as_deref(), Some(Path::new("lab/a.json")));
     assert_eq!(files.dump_state.as_deref(), Some(Path::new("/b.json")));

@@ -21,7 +21,7 @@
 //!
 //! *Invariant.* A directory is written only while its lock is held.
 
-pub use super::root::{DataRoot, TemporaryRoot};
+pub(crate) use super::root::{DataRoot, TemporaryRoot};
 
 use super::{
     atomic::{self, Access},
@@ -31,12 +31,11 @@ use super::{
     survey::{Content, DirSurvey},
 };
 use crate::{
-    config::{ClusterConfig, sync_name},
+    config::{Config, sync_name},
     node::NodeError,
 };
 use alloy::primitives::{B256, hex};
 use praline_chain::Divergence;
-use praline_chain::spec::LocalOptions;
 use praline_consensus::ClusterId;
 use praline_replica::backup::public_rules;
 use praline_types::PublicKey;
@@ -56,14 +55,14 @@ pub(crate) const SETTINGS_FILE: &str = "settings.json";
 /// The file whose lock a working process holds.
 pub(crate) const LOCK_FILE: &str = "lock";
 /// The initial chain spec as JSON.
-pub const RULES_FILE: &str = "rules.json";
+pub(crate) const RULES_FILE: &str = "rules.json";
 /// The file that exists while a backup is being restored. It is empty until the directory is complete.
 pub(super) const RESTORING_FILE: &str = "restoring";
 pub(super) const RESTORED: &[u8] = b"complete";
 
 /// The location of a member's data.
 #[derive(Debug)]
-pub enum DataLocation {
+pub(crate) enum DataLocation {
     /// In memory, until the process ends.
     Memory,
     /// In a directory.
@@ -72,7 +71,7 @@ pub enum DataLocation {
 
 impl DataLocation {
     /// Returns the directory, if there is one.
-    pub fn path(&self) -> Option<&Path> {
+    pub(crate) fn path(&self) -> Option<&Path> {
         match self {
             Self::Memory => None,
             Self::Disk(dir) => Some(dir.path()),
@@ -91,28 +90,28 @@ impl DataLocation {
 /// Identifies the cluster of a member's directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Identity {
+pub(crate) struct Identity {
     pub(crate) format: u32,
     /// `None` before the member belongs to a cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub cluster_id: Option<ClusterId>,
-    /// See [`ClusterConfig::cluster_id`].
+    pub(crate) cluster_id: Option<ClusterId>,
+    /// See [`Config::cluster_id`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub config_id: Option<B256>,
+    pub(crate) config_id: Option<B256>,
     /// The public key of the directory's member. Release 9bdc5ad does not store it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub member_key: Option<B256>,
-    /// See [`ClusterConfig::initial_members_digest`]. Release 9bdc5ad does not store it.
+    pub(crate) member_key: Option<B256>,
+    /// See [`Config::initial_members_digest`]. Release 9bdc5ad does not store it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub founders: Option<B256>,
+    pub(crate) founders: Option<B256>,
     /// Whether the directory began with a backup.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_restored: bool,
+    pub(crate) is_restored: bool,
     /// Whether version 0.3.0 or a later one began the chain, so that anvil's flags may prune it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_prunable: bool,
     /// Unix seconds.
-    pub genesis_timestamp: u64,
+    pub(crate) genesis_timestamp: u64,
 }
 
 /// The field that all formats have.
@@ -205,14 +204,14 @@ pub(crate) fn write_divergence(divergence: &Divergence, dir: &Path) {
 
 /// The directory of one member, locked.
 #[derive(Debug)]
-pub struct NodeDir {
+pub(crate) struct NodeDir {
     path: PathBuf,
     _lock: File,
 }
 
 impl NodeDir {
     /// Creates the directory if necessary, and locks it.
-    pub fn open(root: &Path, name: &str) -> Result<Self, NodeError> {
+    pub(crate) fn open(root: &Path, name: &str) -> Result<Self, NodeError> {
         let path = root.join(name);
         super::foreign::refuse_other_database(root)?;
         create_private_dir(&path)?;
@@ -231,42 +230,36 @@ impl NodeDir {
     }
 
     /// Returns the directory.
-    pub fn path(&self) -> &Path {
+    pub(crate) fn path(&self) -> &Path {
         &self.path
     }
 
     /// Reads the directory's identity; `None` for a new directory.
-    pub fn identity(&self) -> Result<Option<Identity>, NodeError> {
+    pub(crate) fn identity(&self) -> Result<Option<Identity>, NodeError> {
         Identity::read(&self.path)
     }
 
-    /// Returns the time of the genesis block of the chain in the directory.
-    pub fn genesis_time(&self) -> Result<Option<u64>, NodeError> {
-        Ok(DirSurvey::read(&self.path)?.genesis_time())
-    }
-
     /// Returns the initial chain spec, as JSON.
-    pub fn rules(&self) -> Option<String> {
+    pub(crate) fn rules(&self) -> Option<String> {
         fs::read_to_string(self.path.join(RULES_FILE)).ok()
     }
 
     /// Checks that the directory belongs to this config, and marks a new directory. `cluster` is the cluster's id where
     /// this process runs all members; otherwise they agree on one when they connect.
-    pub fn claim(
+    pub(crate) fn claim(
         &self,
-        config: &ClusterConfig,
+        config: &Config,
         cluster: Option<ClusterId>,
     ) -> Result<(), NodeError> {
         let survey = DirSurvey::read(&self.path)?;
         check_owner(config, &survey)?;
-        self.mark(config, config.chain.local(), cluster, &survey)
+        self.mark(config, cluster, &survey)
     }
 
     /// Writes the identity and the chain spec where `survey` shows them missing, and upgrades the format.
     pub(crate) fn mark(
         &self,
-        config: &ClusterConfig,
-        local: &LocalOptions,
+        config: &Config,
         cluster: Option<ClusterId>,
         survey: &DirSurvey,
     ) -> Result<(), NodeError> {
@@ -281,7 +274,7 @@ impl NodeDir {
             member_key: own_key(config, &self.path),
             founders: Some(config.initial_members_digest()),
             is_restored: survey.content == Content::HalfRestored,
-            is_prunable: local.history.is_new_chain,
+            is_prunable: config.history.is_new_chain,
             genesis_timestamp: config.chain.genesis.timestamp,
         });
         // A process that runs all members upgrades them together.
@@ -306,7 +299,7 @@ impl NodeDir {
 
     /// Returns whether it holds a chain, or the beginning of one. A chain that was restored, and has never been
     /// started, does not count.
-    pub fn is_used(&self) -> bool {
+    pub(crate) fn is_used(&self) -> bool {
         Content::of(&self.path) == Content::Used
     }
 
@@ -370,7 +363,7 @@ impl NodeDir {
 }
 
 /// Refuses a directory of another cluster, and the copy of another member's directory.
-pub(crate) fn check_owner(config: &ClusterConfig, survey: &DirSurvey) -> Result<(), NodeError> {
+pub(crate) fn check_owner(config: &Config, survey: &DirSurvey) -> Result<(), NodeError> {
     let Some(found) = survey.identity else {
         return Ok(());
     };
@@ -396,7 +389,7 @@ pub(crate) fn check_owner(config: &ClusterConfig, survey: &DirSurvey) -> Result<
 }
 
 /// Returns the key of the member after which a directory is named.
-fn own_key(config: &ClusterConfig, dir: &Path) -> Option<B256> {
+fn own_key(config: &Config, dir: &Path) -> Option<B256> {
     let own = config.member_named(dir.file_name()?.to_str()?)?;
     Some(B256::new(own.member.public_key.0))
 }

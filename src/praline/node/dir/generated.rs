@@ -10,7 +10,7 @@ use super::{
     survey::Content,
 };
 use crate::{
-    config::{ClusterConfig, ConfigError, SecretSource, public_key_of, read_key_file},
+    config::{Config, ConfigError, SecretSource, public_key_of, read_key_file},
     node::{NodeError, clock},
 };
 use alloy::primitives::{B256, hex};
@@ -35,7 +35,7 @@ struct StoredChain {
 
 /// Returns the number of nodes to generate, if any: `asked`, or that of the chain in the directory. A chain keeps its
 /// members, so another number is refused, before anything is written.
-pub fn generated_count(
+pub(crate) fn generated_count(
     root: Option<&Path>,
     asked: Option<usize>,
 ) -> Result<Option<usize>, NodeError> {
@@ -64,13 +64,13 @@ fn member(number: usize) -> String {
 }
 
 /// Replaces a config's members with `count` new ones, or with those of the chain in its directory.
-pub fn generated(mut config: ClusterConfig, count: usize) -> Result<ClusterConfig, NodeError> {
+pub(crate) fn generated(mut config: Config, count: usize) -> Result<Config, NodeError> {
     generate_members(&mut config, count)?;
     Ok(config)
 }
 
 /// Does the same in place.
-pub(crate) fn generate_members(config: &mut ClusterConfig, count: usize) -> Result<(), NodeError> {
+pub(crate) fn generate_members(config: &mut Config, count: usize) -> Result<(), NodeError> {
     let root = config.storage.data_dir.as_deref();
     let stored = root.map(StoredChain::read).transpose()?.unwrap_or_default();
     if stored.secrets.len() == count {
@@ -83,7 +83,7 @@ pub(crate) fn generate_members(config: &mut ClusterConfig, count: usize) -> Resu
 }
 
 /// Stores the generated keys of a config in a member's directory, before a chain is made there.
-pub(crate) fn store_keys(config: &ClusterConfig, dir: &NodeDir) -> Result<(), NodeError> {
+pub(crate) fn store_keys(config: &Config, dir: &NodeDir) -> Result<(), NodeError> {
     let secrets = config
         .members
         .iter()

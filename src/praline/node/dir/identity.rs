@@ -2,7 +2,7 @@
 
 use super::{data_dir, protocols};
 use crate::{
-    config::ClusterConfig,
+    config::Config,
     node::{DataLocation, NodeError, clock},
 };
 use parking_lot::Mutex;
@@ -25,7 +25,7 @@ pub(crate) struct DirRecord {
 impl DirRecord {
     /// Reads the id from a member's directory; `given` is the id where this process runs all members.
     pub(crate) fn new(
-        config: &ClusterConfig,
+        config: &Config,
         data: &DataLocation,
         given: Option<ClusterId>,
     ) -> Result<Self, NodeError> {

@@ -10,25 +10,25 @@ use std::{
 };
 
 /// The variable with the file's path for a program in the background.
-pub const INSTANCE_VARIABLE: &str = "PRALINE_INSTANCE";
+pub(crate) const INSTANCE_VARIABLE: &str = "PRALINE_INSTANCE";
 
 /// A running program.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Instance {
+pub(crate) struct Instance {
     /// The process id.
-    pub pid: u32,
+    pub(crate) pid: u32,
     /// The version.
-    pub version: String,
+    pub(crate) version: String,
     /// The time at which it was ready, Unix seconds.
-    pub started_at: u64,
+    pub(crate) started_at: u64,
     /// The URLs of its nodes.
-    pub rpc: Vec<String>,
+    pub(crate) rpc: Vec<String>,
 }
 
 /// The file of this process, which is removed on drop.
 #[derive(Debug)]
-pub struct HeldInstance {
+pub(crate) struct HeldInstance {
     path: PathBuf,
     // The lock proves that the process runs.
     file: Option<File>,
@@ -36,7 +36,7 @@ pub struct HeldInstance {
 
 impl Instance {
     /// Writes the file of this process and locks it.
-    pub fn hold(path: &Path, rpc: Vec<String>) -> io::Result<HeldInstance> {
+    pub(crate) fn hold(path: &Path, rpc: Vec<String>) -> io::Result<HeldInstance> {
         let instance = Self {
             pid: std::process::id(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -56,7 +56,7 @@ impl Instance {
     }
 
     /// Returns the program that holds the file, if one does.
-    pub fn read(path: &Path) -> Option<Self> {
+    pub(crate) fn read(path: &Path) -> Option<Self> {
         let file = File::open(path).ok()?;
         match file.try_lock() {
             Err(fs::TryLockError::WouldBlock) => serde_json::from_reader(&file).ok(),
@@ -66,12 +66,12 @@ impl Instance {
     }
 
     /// Returns the file whose existence asks the program to stop, on systems without signals.
-    pub fn stop_request(path: &Path) -> PathBuf {
+    pub(crate) fn stop_request(path: &Path) -> PathBuf {
         path.with_extension("stop")
     }
 
     /// Removes the files of a program that has ended: its description and its output.
-    pub fn remove_left_over(path: &Path) {
+    pub(crate) fn remove_left_over(path: &Path) {
         // The files may have been removed already.
         let _ = fs::remove_file(path);
         let _ = fs::remove_file(path.with_extension("log"));

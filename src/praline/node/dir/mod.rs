@@ -1,7 +1,7 @@
 //! The files of a member's data directory.
 
 pub(crate) mod atomic;
-pub mod data_dir;
+pub(crate) mod data_dir;
 pub(crate) mod first_start;
 mod foreign;
 pub(crate) mod generated;

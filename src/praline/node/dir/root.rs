@@ -18,7 +18,7 @@ const LEFTOVER_AGE: Duration = Duration::from_mins(1);
 
 /// The parent of the members' directories.
 #[derive(Debug)]
-pub enum DataRoot {
+pub(crate) enum DataRoot {
     /// No directory.
     Memory,
     /// A permanent directory.
@@ -29,7 +29,7 @@ pub enum DataRoot {
 
 impl DataRoot {
     /// Returns the directory, if there is one.
-    pub fn path(&self) -> Option<&Path> {
+    pub(crate) fn path(&self) -> Option<&Path> {
         match self {
             Self::Memory => None,
             Self::Kept(path) => Some(path),
@@ -38,7 +38,7 @@ impl DataRoot {
     }
 
     /// Opens the data location of one member.
-    pub fn member(&self, name: &str) -> Result<DataLocation, NodeError> {
+    pub(crate) fn member(&self, name: &str) -> Result<DataLocation, NodeError> {
         match self.path() {
             None => Ok(DataLocation::Memory),
             Some(root) => NodeDir::open(root, name).map(DataLocation::Disk),
@@ -48,7 +48,7 @@ impl DataRoot {
 
 /// A temporary directory with a lock of its own. Nothing in it is synced.
 #[derive(Debug)]
-pub struct TemporaryRoot {
+pub(crate) struct TemporaryRoot {
     path: PathBuf,
     _lock: File,
     /// systemd deletes old temporary files, except below a directory that is locked.
@@ -58,12 +58,12 @@ pub struct TemporaryRoot {
 
 impl TemporaryRoot {
     /// Creates a root in the system's temporary directory, after removing those of killed processes.
-    pub fn create() -> Result<Self, NodeError> {
+    pub(crate) fn create() -> Result<Self, NodeError> {
         Self::create_in(&std::env::temp_dir())
     }
 
     /// Does the same in another directory.
-    pub fn create_in(parent: &Path) -> Result<Self, NodeError> {
+    pub(crate) fn create_in(parent: &Path) -> Result<Self, NodeError> {
         let random = hex::encode(clock::random_bytes::<8>()?);
         let path = parent.join(format!("{TEMPORARY_PREFIX}{random}"));
         let volatile = Volatile::new(&path);
@@ -81,7 +81,7 @@ impl TemporaryRoot {
     }
 
     /// Returns the directory.
-    pub fn path(&self) -> &Path {
+    pub(crate) fn path(&self) -> &Path {
         &self.path
     }
 }

@@ -2,7 +2,7 @@
 
 use super::data_dir::{Identity, NodeDir, RESTORED, RESTORING_FILE, RULES_FILE, SETTINGS_FILE};
 use super::first_start::FirstStart;
-use crate::{config::ClusterConfig, node::NodeError};
+use crate::{config::Config, node::NodeError};
 use alloy::primitives::Address;
 use praline_chain::{
     archive::Archive,
@@ -86,7 +86,7 @@ impl DirSurvey {
     }
 
     /// Reads the directories of a config's members in `root`, as far as they can be read.
-    pub(crate) fn of_members(config: &ClusterConfig, root: &Path) -> Vec<Self> {
+    pub(crate) fn of_members(config: &Config, root: &Path) -> Vec<Self> {
         let paths = config
             .members
             .iter()

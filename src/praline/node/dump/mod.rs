@@ -12,7 +12,7 @@ pub(super) use write::Dumped;
 
 use super::retry::for_a_while;
 use super::{NodeError, forking};
-use crate::config::{ClusterConfig, FilesConfig};
+use crate::config::{Config, FilesConfig};
 use alloy::primitives::B256;
 use last::LastDumps;
 use praline_chain::{Chain, dump::DumpError};
@@ -33,19 +33,19 @@ const FILE_IN_DIR: &str = "state.json";
 
 /// Names the dumps to load and to write.
 #[derive(Clone, Debug, Default)]
-pub struct DumpFiles {
+pub(crate) struct DumpFiles {
     /// The file to load.
-    pub load: Option<PathBuf>,
+    pub(crate) load: Option<PathBuf>,
     /// Whether a missing file is an error.
-    pub must_exist: bool,
+    pub(crate) must_exist: bool,
     /// The file to write at the end.
-    pub dump: Option<PathBuf>,
+    pub(crate) dump: Option<PathBuf>,
     /// The interval of further dumps.
-    pub interval: Option<Duration>,
+    pub(crate) interval: Option<Duration>,
     /// Whether the dump has the state after every block.
-    pub historical_states: bool,
+    pub(crate) historical_states: bool,
     /// The file for a fork's facts.
-    pub fork_facts: Option<PathBuf>,
+    pub(crate) fork_facts: Option<PathBuf>,
     /// Whether the file is that of `--state`, which follows every change.
     keeps_chain: bool,
     /// The version of the chain that needs no further dump.
@@ -60,7 +60,7 @@ pub struct DumpFiles {
 
 /// The reason for which a dump was not read, loaded or written.
 #[derive(Debug, thiserror::Error)]
-pub enum DumpFileError {
+pub(crate) enum DumpFileError {
     /// The file cannot be read.
     #[error("cannot read the dump `{}`: {source}", path.display())]
     Read {
@@ -147,7 +147,7 @@ impl From<&FilesConfig> for DumpFiles {
 impl DumpFiles {
     /// Returns the files of a config. `dir` is that of the first member, which has the records of dumps; they are
     /// removed with its chain.
-    pub(super) fn of(config: &ClusterConfig, dir: Option<&Path>) -> Self {
+    pub(super) fn of(config: &Config, dir: Option<&Path>) -> Self {
         Self {
             fork_flags: Some(forking::digest_of_flags(config)),
             pinned_block: (config.fork.target.block.as_ref()).and_then(|block| block.parse().ok()),

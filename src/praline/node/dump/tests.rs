@@ -56,8 +56,7 @@ impl Fixture {
 
     /// Starts a member, up to the moment when it serves clients.
     async fn start(&self, node: u64, dumps: &DumpFiles) -> Result<(), NodeError> {
-        let config = ClusterConfig::generate(&[[1; 32]], 0, &Settings::default()).unwrap();
-        let config = config.into();
+        let config = Config::generate(&[[1; 32]], 0, &Settings::default()).unwrap();
         let first = InitialData::read(&config, dumps, &[], false, &quiet()).await?;
         first
             .initialize(&config, self.cluster.node(node), dumps, &quiet())

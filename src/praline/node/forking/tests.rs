@@ -58,7 +58,7 @@ async fn facts_that_an_interrupted_start_has_left_out_are_added_by_the_next_one(
     let whole = record(1, &[1, 2, 3]);
     fs::write(&path, serde_json::to_vec(&whole).unwrap()).unwrap();
     let cluster = forked(&record(1, &[1])).await;
-    let mut config = ClusterConfig::generate(&[[1; 32]], 0, &Settings::default()).unwrap();
+    let mut config = Config::generate(&[[1; 32]], 0, &Settings::default()).unwrap();
     config.files.fork_facts = Some(path);
     for _ in 0..2 {
         let (file, node) = (read(&config).unwrap(), cluster.node(1));

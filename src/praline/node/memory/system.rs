@@ -92,11 +92,12 @@ impl MemoryLimits {
         let stacks = number_after("Threads:", &status)? * REQUEST_STACK_BYTES as u64;
         let idle = bytes_after("VmData:", &status)?.saturating_sub(resident + stacks);
 
-        let mut free = Free::default();
-        free.unmapped = to_usize(unmapped);
-        free.reusable = to_usize(idle.min(untouched - unmapped));
-        free.used = to_usize(resident);
-        Some(free)
+        Some(Free {
+            unmapped: to_usize(unmapped),
+            reusable: to_usize(idle.min(untouched - unmapped)),
+            used: to_usize(resident),
+            ..Free::default()
+        })
     }
 
     /// Returns the usage and the limit of the machine, and of each control group.

@@ -31,7 +31,7 @@ const BATCH_BYTES: usize = 256 << 10;
 const BATCH_BLOCKS: usize = 128;
 /// The reason for which a file was not fully imported. Earlier blocks are in the chain.
 #[derive(Debug, thiserror::Error)]
-pub enum ChainFileError {
+pub(crate) enum ChainFileError {
     /// The file cannot be read.
     #[error("cannot read the blocks in `{}`: {source}", path.display())]
     Read {
@@ -62,18 +62,18 @@ pub enum ChainFileError {
 
 /// Reads a stream of RLP blocks.
 #[derive(Debug)]
-pub struct BlockReader<R> {
+pub(crate) struct BlockReader<R> {
     input: R,
 }
 
 impl<R: Read> BlockReader<R> {
     /// Reads from `input`.
-    pub fn new(input: R) -> Self {
+    pub(crate) fn new(input: R) -> Self {
         Self { input }
     }
 
     /// Returns the bytes of the next block; `None` at the end.
-    pub fn next_block(&mut self) -> io::Result<Option<Vec<u8>>> {
+    pub(crate) fn next_block(&mut self) -> io::Result<Option<Vec<u8>>> {
         let mut first = [0];
         if self.input.read(&mut first)? == 0 {
             return Ok(None);
@@ -221,7 +221,7 @@ pub(crate) async fn digest_of(path: &Path) -> Result<B256, ChainFileError> {
 }
 
 /// Imports a file through a member and shows the progress. The next batch is read during each write.
-pub async fn import_file(
+pub(crate) async fn import_file(
     backend: &dyn Backend,
     path: &Path,
     printer: &Printer,

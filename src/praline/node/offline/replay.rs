@@ -7,11 +7,11 @@
 //! *Invariants.* Nothing is written to the directory or the file. Only entries that are known to be committed are
 //! applied. The same entries give the same chain, on any machine. *Limit.* The chain is in memory.
 
-pub mod rehearsal;
+pub(crate) mod rehearsal;
 
 use super::restore;
 use crate::{
-    config::{ClusterConfig, Config},
+    config::Config,
     node::{
         NodeError,
         dir::{data_dir::RULES_FILE, survey::DirSurvey},
@@ -51,7 +51,7 @@ use std::{
 
 /// The reason for which a chain was not rebuilt.
 #[derive(Debug, thiserror::Error)]
-pub enum ReplayError {
+pub(crate) enum ReplayError {
     /// The directory is not that of a node.
     #[error(
         "`{}` is no data directory of a node: it has no {missing}; name the directory of one member, such as .praline/node1",
@@ -145,7 +145,7 @@ type Watch<'a> = dyn FnMut(Arc<Chain>, &Arc<Archive>) -> Result<(), ReplayError>
 
 /// The start of a replay.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ReplayStart {
+pub(crate) enum ReplayStart {
     /// At its genesis block: everything was executed.
     Genesis,
     /// At the checkpoint of this entry; the log before it was purged.
@@ -156,33 +156,33 @@ pub enum ReplayStart {
 
 /// A rebuilt chain; a [`Backend`] that only reads.
 #[derive(Debug)]
-pub struct Replayed {
+pub(crate) struct Replayed {
     /// The start of the replay.
-    pub beginning: ReplayStart,
+    pub(crate) beginning: ReplayStart,
     /// The last entry in it.
-    pub last_index: LogIndex,
+    pub(crate) last_index: LogIndex,
     /// The number of applied entries.
-    pub entries: u64,
+    pub(crate) entries: u64,
     /// Entries at the log's end that are not known to be committed.
-    pub uncommitted: u64,
+    pub(crate) uncommitted: u64,
     chain: Arc<Chain>,
     archive: Arc<Archive>,
 }
 
 /// Reads the data directory of one node without changing it, and keeps nodes from starting on it.
 #[derive(Debug)]
-pub struct StoppedNode {
+pub(crate) struct StoppedNode {
     path: PathBuf,
     /// The chain spec.
-    pub spec: Arc<ChainSpec>,
+    pub(crate) spec: Arc<ChainSpec>,
     /// Its log.
-    pub log: LogReader,
+    pub(crate) log: LogReader,
     lock: Option<File>,
 }
 
 impl StoppedNode {
     /// Opens a directory. The chain spec comes from the directory, or from the config if that file is missing.
-    pub fn open(path: &Path, config: Option<ClusterConfig>) -> Result<Self, ReplayError> {
+    pub(crate) fn open(path: &Path, config: Option<Config>) -> Result<Self, ReplayError> {
         let not_a_dir = |missing| ReplayError::NotAFolder {
             path: path.to_owned(),
             missing,
@@ -209,7 +209,7 @@ impl StoppedNode {
     }
 
     /// Opens the chain's file. Changes stay in memory.
-    pub fn archive(&self) -> Result<Arc<Archive>, ReplayError> {
+    pub(crate) fn archive(&self) -> Result<Arc<Archive>, ReplayError> {
         let store = ChainStore::open_read_only(&self.path)?;
         Ok(Arc::new(Archive::new(Arc::new(store))))
     }
@@ -222,12 +222,16 @@ impl StoppedNode {
     }
 
     /// Returns whether the log reaches back to the first entry.
-    pub fn is_complete(&self) -> bool {
+    pub(crate) fn is_complete(&self) -> bool {
         self.log.purged().is_none()
     }
 
     /// Rebuilds the chain up to `to`, or up to the last entry that is known to be committed.
-    pub fn replay(&self, to: Option<LogIndex>, printer: &Printer) -> Result<Replayed, ReplayError> {
+    pub(crate) fn replay(
+        &self,
+        to: Option<LogIndex>,
+        printer: &Printer,
+    ) -> Result<Replayed, ReplayError> {
         self.replay_watched(to, printer, &mut |_, _| Ok(()))
     }
 
@@ -312,7 +316,7 @@ fn prepare(spec: &Arc<ChainSpec>, archive: &Arc<Archive>) -> Result<Prepared, St
 }
 
 /// Reads the chain in a backup.
-pub fn of_backup(
+pub(crate) fn of_backup(
     path: &Path,
     to: Option<LogIndex>,
     printer: &Printer,
@@ -369,10 +373,7 @@ fn lock(
 }
 
 /// Returns the initial chain spec. A config may have changed since, so it is used only if the directory has no spec.
-fn initial_spec(
-    survey: &DirSurvey,
-    config: Option<ClusterConfig>,
-) -> Result<ChainSpec, ReplayError> {
+fn initial_spec(survey: &DirSurvey, config: Option<Config>) -> Result<ChainSpec, ReplayError> {
     let refuse = |reason| ReplayError::Rules {
         path: survey.path.clone(),
         reason: format!("{RULES_FILE}: {reason}"),
@@ -387,7 +388,7 @@ fn initial_spec(
             None => bare,
         });
     };
-    let mut config = Config::from(config);
+    let mut config = config;
     if let Some(seconds) = survey.genesis_time() {
         config.settle_genesis_time(seconds);
     }
@@ -401,7 +402,7 @@ fn initial_spec(
 
 impl Replayed {
     /// Returns the chain.
-    pub fn chain(&self) -> &Arc<Chain> {
+    pub(crate) fn chain(&self) -> &Arc<Chain> {
         &self.chain
     }
 }

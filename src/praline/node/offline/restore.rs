@@ -12,7 +12,7 @@
 //! After an error, all created files are removed.
 
 use crate::{
-    config::{ClusterConfig, Config, Resumed},
+    config::{Config, Resumed},
     node::{
         NodeError,
         dir::{data_dir::NodeDir, generated::store_keys, mnemonic, survey::DirSurvey},
@@ -46,7 +46,7 @@ const READ_BYTES: usize = 1 << 20;
 
 /// The reason for which a backup was not restored.
 #[derive(Debug, thiserror::Error)]
-pub enum RestoreError {
+pub(crate) enum RestoreError {
     /// The file.
     #[error("`{}`: {source}", path.display())]
     File {
@@ -109,30 +109,28 @@ pub enum RestoreError {
 
 /// A backup and its new cluster.
 #[derive(Debug)]
-pub struct Restore {
+pub(crate) struct Restore {
     /// The backup.
-    pub file: PathBuf,
+    pub(crate) file: PathBuf,
     /// The cluster to start from the backup.
-    pub config: ClusterConfig,
+    pub(crate) config: Config,
     /// The parent of the members' directories.
-    pub data_root: PathBuf,
+    pub(crate) data_root: PathBuf,
     /// One member; `None`: all.
-    pub node: Option<String>,
+    pub(crate) node: Option<String>,
 }
 
 /// Describes a restored backup.
 #[derive(Debug)]
-pub struct Restored {
-    /// Its manifest.
-    pub manifest: Manifest,
+pub(crate) struct Restored {
     /// Its hash.
-    pub hash: B256,
+    pub(crate) hash: B256,
     /// The members' names.
-    pub members: Vec<String>,
+    pub(crate) members: Vec<String>,
 }
 
 /// Checks that a backup is complete, and returns its hash and manifest.
-pub fn check(path: &Path, printer: &Printer) -> Result<(B256, Manifest), RestoreError> {
+pub(crate) fn check(path: &Path, printer: &Printer) -> Result<(B256, Manifest), RestoreError> {
     let of_file = |source| RestoreError::File {
         path: path.to_owned(),
         source,
@@ -158,7 +156,7 @@ pub fn check(path: &Path, printer: &Printer) -> Result<(B256, Manifest), Restore
 }
 
 /// Opens a backup that was checked.
-pub fn open(path: &Path) -> Result<BackupReader<BufReader<File>>, RestoreError> {
+pub(crate) fn open(path: &Path) -> Result<BackupReader<BufReader<File>>, RestoreError> {
     let of_file = |source| RestoreError::File {
         path: path.to_owned(),
         source,
@@ -168,9 +166,10 @@ pub fn open(path: &Path) -> Result<BackupReader<BufReader<File>>, RestoreError> 
 }
 
 /// Restores a backup as the module describes.
-pub async fn restore(restore: Restore, printer: &Printer) -> Result<Restored, RestoreError> {
+pub(crate) async fn restore(restore: Restore, printer: &Printer) -> Result<Restored, RestoreError> {
     let (hash, manifest) = check(&restore.file, printer)?;
-    let config = &mut Config::from(restore.config);
+    let mut config = restore.config;
+    let config = &mut config;
     if config.file.is_none() {
         // Without a config file, the backup's chain spec applies.
         config.chain = ChainSpec {
@@ -213,14 +212,13 @@ pub async fn restore(restore: Restore, printer: &Printer) -> Result<Restored, Re
     let dirs: Vec<&NodeDir> = dirs.iter().collect();
     write_or_clean_up(&restore.file, config, &dirs, &manifest, printer).await?;
     Ok(Restored {
-        manifest,
         hash,
         members: names,
     })
 }
 
 /// Returns the directory in `root` of a member that has a chain and would refuse one with the digest of this config.
-fn sibling_with_other_digest(config: &ClusterConfig, root: &Path) -> Option<PathBuf> {
+fn sibling_with_other_digest(config: &Config, root: &Path) -> Option<PathBuf> {
     let mut others = DirSurvey::of_members(config, root)
         .into_iter()
         .filter(|survey| {
@@ -234,18 +232,6 @@ fn sibling_with_other_digest(config: &ClusterConfig, root: &Path) -> Option<Path
 
 /// Restores a backup for a cluster that is about to start, and sets its genesis time. If a directory has a chain, the
 /// backup was restored earlier, and nothing happens.
-pub async fn restore_new(
-    file: &Path,
-    config: &mut ClusterConfig,
-    dirs: &[&NodeDir],
-    printer: &Printer,
-) -> Result<(), RestoreError> {
-    let mut own = Config::from(config.clone());
-    restore_for_start(file, &mut own, dirs, printer).await?;
-    *config = own.into();
-    Ok(())
-}
-
 pub(in crate::node) async fn restore_for_start(
     file: &Path,
     config: &mut Config,
@@ -272,7 +258,7 @@ pub(in crate::node) async fn restore_for_start(
 
 async fn write_or_clean_up(
     file: &Path,
-    config: &ClusterConfig,
+    config: &Config,
     dirs: &[&NodeDir],
     manifest: &Manifest,
     printer: &Printer,
@@ -336,7 +322,7 @@ fn first_accounts(asked: &ChainSpec, manifest: &Manifest) -> Vec<DevAccount> {
 
 async fn write_dirs(
     file: &Path,
-    config: &ClusterConfig,
+    config: &Config,
     dirs: &[&NodeDir],
     manifest: &Manifest,
     printer: &Printer,
@@ -409,7 +395,7 @@ fn warn_of_tokens(chain: &Chain, printer: &Printer) {
 /// Writes the chain's store in a directory, closes it, and returns the chain.
 fn write_chain(
     file: &Path,
-    config: &ClusterConfig,
+    config: &Config,
     dir: &Path,
     position: LogPosition,
 ) -> Result<Chain, RestoreError> {

@@ -30,7 +30,7 @@ use std::{path::Path, sync::Arc};
 
 /// The reason for which a check failed.
 #[derive(Debug, thiserror::Error)]
-pub enum VerifyError {
+pub(crate) enum VerifyError {
     /// The data cannot be read, or the log does not produce a chain.
     #[error(transparent)]
     Replay(#[from] ReplayError),
@@ -56,25 +56,25 @@ pub enum VerifyError {
 
 /// The numbers of checked items.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Verified {
+pub(crate) struct Verified {
     /// Blocks that were checked, from the first kept one on.
-    pub blocks: u64,
+    pub(crate) blocks: u64,
     /// The number of blocks with a confirmed state root. Blocks from dumps have no comparable one.
-    pub state_roots: u64,
+    pub(crate) state_roots: u64,
     /// The number of the newest one.
-    pub head: u64,
+    pub(crate) head: u64,
     /// Entries of the log that were executed again.
-    pub entries: u64,
+    pub(crate) entries: u64,
     /// The start of the replay.
-    pub beginning: ReplayStart,
+    pub(crate) beginning: ReplayStart,
     /// The last of them.
-    pub last_index: LogIndex,
+    pub(crate) last_index: LogIndex,
     /// Blocks of the archive that the replay has reproduced.
-    pub executed_blocks: u64,
+    pub(crate) executed_blocks: u64,
 }
 
 /// Checks the directory of a stopped node.
-pub fn folder(node: &StoppedNode, printer: &Printer) -> Result<Verified, VerifyError> {
+pub(crate) fn folder(node: &StoppedNode, printer: &Printer) -> Result<Verified, VerifyError> {
     let archive = node.archive()?;
     let stored = stored_chain(&node.spec, &archive).map_err(ReplayError::Start)?;
     let replayed = node.replay(None, printer)?;
@@ -132,7 +132,7 @@ pub fn folder(node: &StoppedNode, printer: &Printer) -> Result<Verified, VerifyE
 }
 
 /// Checks a backup.
-pub fn backup(path: &Path, printer: &Printer) -> Result<Verified, VerifyError> {
+pub(crate) fn backup(path: &Path, printer: &Printer) -> Result<Verified, VerifyError> {
     let replayed = of_backup(path, None, printer)?;
     let chain = Arc::clone(replayed.chain());
     let (blocks, state_roots) = audit(&chain, replayed.archive(), printer)?;

@@ -4,7 +4,6 @@
 //! members of a running cluster and exported blocks depend on that. A chain whose genesis time is that of its start has
 //! a new hash anyway, and gets the exact code. Its stored chain spec records this.
 
-use super::settings::earlier_reading;
 use crate::{
     config::{Config, GenesisTime},
     node::{dir::survey::DirSurvey, offline::chain_file::first_header},
@@ -48,7 +47,7 @@ pub(super) fn settle_by_import(config: &mut Config) {
 
 /// Returns the other chain specs with which a chain of this config may have begun.
 fn other_specs(config: &Config) -> Vec<ChainSpec> {
-    let earlier = earlier_reading(config).cloned();
+    let earlier = config.earlier_reading().cloned();
     [exact(config)].into_iter().chain(earlier).collect()
 }
 

@@ -10,7 +10,7 @@
 mod failover;
 
 use crate::{
-    config::{ClusterConfig, Config},
+    config::Config,
     node::{
         DumpFileError, DumpFiles, NodeError,
         dir::survey::DirSurvey,
@@ -53,7 +53,7 @@ pub(in crate::node) struct InitialData {
 /// The member through which a chain is initialized.
 #[derive(Clone, Copy)]
 struct Initializer<'a> {
-    config: &'a ClusterConfig,
+    config: &'a Config,
     backend: &'a dyn Backend,
     dumps: &'a DumpFiles,
     printer: &'a Printer,
@@ -98,7 +98,7 @@ impl InitialData {
     /// kept. Returns whether another member was first with a chain that this one was to begin.
     pub(in crate::node) async fn initialize(
         mut self,
-        config: &ClusterConfig,
+        config: &Config,
         backend: &dyn Backend,
         dumps: &DumpFiles,
         printer: &Printer,
@@ -177,11 +177,11 @@ impl InitialData {
     }
 
     /// Returns whether the flags name a dump or a fork.
-    fn replaces_chain(&self, config: &ClusterConfig) -> bool {
+    fn replaces_chain(&self, config: &Config) -> bool {
         self.path.is_some() || self.asks_for_fork(config)
     }
 
-    fn asks_for_fork(&self, config: &ClusterConfig) -> bool {
+    fn asks_for_fork(&self, config: &Config) -> bool {
         self.facts.is_some() || !config.fork.urls.is_empty()
     }
 
@@ -253,7 +253,7 @@ impl InitialData {
     }
 
     /// Returns the dump's chain id if the chain lacks it, and the config names none.
-    fn chain_id_to_adopt(&self, config: &ClusterConfig, dump: &Dump, chain: &Chain) -> Option<u64> {
+    fn chain_id_to_adopt(&self, config: &Config, dump: &Dump, chain: &Chain) -> Option<u64> {
         let is_open = match chain.fork() {
             None => !self.names_chain_id,
             Some(fork) => {

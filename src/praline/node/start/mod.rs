@@ -420,7 +420,7 @@ async fn start_members(
                 };
                 first.store(dir.path());
             }
-            dir.mark(config, &config.local, shared.cluster, survey)?;
+            dir.mark(config, shared.cluster, survey)?;
         }
         let (rpc, peer) = (slot.listeners.rpc_address, slot.listeners.peer_address);
         let member = shared.start_member(slot).await?;

@@ -103,7 +103,7 @@ pub(super) fn plan(
     for survey in own {
         check_owner(&config, survey)?;
     }
-    config.local.history.is_new_chain = is_new_chain;
+    config.history.is_new_chain = is_new_chain;
     Ok(StartPlan {
         config,
         cluster,

@@ -9,7 +9,7 @@
 //! members restart with that config.
 
 use crate::{
-    config::{ClusterConfig, Config, Resumed},
+    config::{Config, Resumed},
     node::{
         NodeError,
         dir::{
@@ -23,7 +23,7 @@ use crate::{
 use alloy::primitives::{Address, B256, Bytes, keccak256};
 use praline_chain::{
     accounts::DevAccount,
-    command::{Cheat, SettingsChange, StartStep, Write},
+    command::{SettingsChange, StartStep, Write},
     policy::spec::{self, account_changes, addresses, setting_changes},
     spec::{ChainSpec, GenesisAccount, GenesisSpec, Hardfork},
 };
@@ -70,7 +70,7 @@ impl<'a> InitialSpec<'a> {
     }
 
     /// Reads the config's `cluster.first_rules`.
-    pub(super) fn of_config(config: &ClusterConfig) -> Result<Option<Self>, NodeError> {
+    pub(super) fn of_config(config: &Config) -> Result<Option<Self>, NodeError> {
         #[derive(Deserialize)]
         struct Given {
             digest: B256,
@@ -187,7 +187,7 @@ fn keep_hardfork(config: &mut Config, made: &ChainSpec) {
         ["hardfork", "gas_limit", "difficulty"].map(|key| config.is_written("chain", key));
     let is_imitated = config.is_written("server", "like");
     let (asked, stored) = (&mut config.chain, made.genesis_rules().fork);
-    // A genesis file in geth's format has a schedule of its own, and the library's config has no written keys.
+    // A genesis file in geth's format has a schedule of its own.
     let is_default = !has_hardfork
         && asked.genesis.system_contracts
         && (is_imitated || asked.genesis_rules().fork == Hardfork::LATEST);
@@ -217,39 +217,28 @@ fn keep_earlier_reading(config: &mut Config, made: &ChainSpec) {
         asked.genesis.system_contracts
             || (difference(made, asked).is_some() && difference(made, earlier).is_none())
     };
-    let earlier = earlier_reading(config).filter(|_| !made.genesis.system_contracts);
-    if let Some(mut earlier) = earlier.filter(is_earlier).cloned() {
-        // The chain's random mnemonic may have replaced the accounts since the file was read.
-        for account in asked
-            .accounts
-            .iter()
-            .filter(|account| !earlier.accounts.contains(account))
-        {
-            let funded = asked.genesis.alloc.get(&account.address).cloned();
-            earlier
-                .genesis
-                .alloc
-                .extend(funded.map(|funded| (account.address, funded)));
-        }
-        earlier.accounts.clone_from(&asked.accounts);
-        config.read_as(earlier);
-    }
-}
-
-/// Returns the chain spec that version 0.2.0 made of the same genesis file, if that is another one.
-pub(super) fn earlier_reading(config: &Config) -> Option<&ChainSpec> {
-    config.local.genesis_source.as_ref()?.earlier.as_ref()
+    let earlier = config
+        .earlier_reading()
+        .filter(|_| !made.genesis.system_contracts);
+    let Some(earlier) = earlier.filter(is_earlier).cloned() else {
+        return;
+    };
+    // The chain's random mnemonic may have replaced the accounts since the file was read.
+    let accounts = asked.accounts.clone();
+    let funded: Vec<_> = (accounts.iter())
+        .filter(|account| !earlier.accounts.contains(account))
+        .filter_map(|account| asked.genesis.alloc.get_key_value(&account.address))
+        .map(|(address, funded)| (*address, funded.clone()))
+        .collect();
+    config.read_as(earlier);
+    config.chain.genesis.alloc.extend(funded);
+    config.chain.accounts = accounts;
 }
 
 /// Returns whether a config can continue the chain of its `cluster.first_rules`.
-pub(crate) fn continues_first_rules(config: &ClusterConfig) -> bool {
+pub(crate) fn continues_first_rules(config: &Config) -> bool {
     let first = InitialSpec::of_config(config).ok().flatten();
-    first.is_some_and(|first| resume(&mut config.clone().into(), &first).is_ok())
-}
-
-/// Returns the changes that lead from the chain's start to the config.
-pub(in crate::node) fn after_reset(config: &ClusterConfig) -> Vec<Cheat> {
-    spec::after_reset(&config.rules(), &config.chain)
+    first.is_some_and(|first| resume(&mut config.clone(), &first).is_ok())
 }
 
 /// Reads a chain spec that another version may have written. The config provides missing values.

@@ -93,7 +93,7 @@ impl<'a> Leader<'a> {
 
     /// Returns whether the chain allows for clients that remember an earlier one.
     pub(in crate::producer) fn keeps_wallets(&self) -> bool {
-        self.chain.configured_spec().local().keeps_wallets
+        self.chain.configured_spec().local.keeps_wallets
             && self.node.shared.branch.is_none()
             && !self.node.shared.is_named
     }

@@ -65,28 +65,23 @@ pub trait Narrator: RequestLog {
     }
 
     /// Returns whether the reports of transactions list their events.
-    #[doc(hidden)]
     fn wants_events(&self) -> bool {
         false
     }
 
     /// Reports that this node passes a client's write on to the leader.
-    #[doc(hidden)]
     fn forwarded(&self, _leader: &str) {}
 
     /// Switches the reports about this chain off or on.
-    #[doc(hidden)]
     fn set_muted(&self, _is_muted: bool) {}
 
     /// Returns a narrator whose lines appear at the present place in the output. Later lines wait
     /// until it is dropped.
-    #[doc(hidden)]
     fn reserve(&self) -> Option<Arc<dyn Narrator>> {
         None
     }
 
     /// Reports that the last failure was in a forked contract whose sources could be fetched.
-    #[doc(hidden)]
     fn lacks_sources(&self) {}
 
     /// Reports a line of a call's `console.log`.
@@ -99,7 +94,6 @@ pub trait Narrator: RequestLog {
     fn block(&self, block: &BlockRecord, transactions: &[TransactionReport]);
 
     /// Replaces [`Self::block`] if it is known which leader has mined the block.
-    #[doc(hidden)]
     fn block_by(&self, _leader: &str, block: &BlockRecord, transactions: &[TransactionReport]) {
         self.block(block, transactions);
     }
@@ -113,7 +107,6 @@ pub trait Narrator: RequestLog {
 
 /// What a mined transaction did.
 #[derive(Clone, Debug, Default)]
-#[non_exhaustive]
 pub struct TransactionReport {
     /// The call in one line: `Router.route(amount: 5) from Account 0`.
     pub headline: String,
@@ -124,7 +117,6 @@ pub struct TransactionReport {
     /// The lines that take the place of anvil's `Error:` line, or that explain failed items.
     pub failure: Option<String>,
     /// Its first events, one line each.
-    #[doc(hidden)]
     pub events: Vec<String>,
     /// Whether it has failed in a forked contract whose sources could be fetched.
     pub(crate) lacks_sources: bool,
@@ -151,7 +143,6 @@ impl Narration {
 
     /// Announces the term of the entry whose events follow. Its leader stays unknown if this node
     /// is already in a later term, for example while it catches up.
-    #[doc(hidden)]
     pub fn begin_entry(&mut self, term: Term) {
         self.leader.take_if(|(known_term, _)| *known_term != term);
         if self.leader.is_none()
@@ -365,7 +356,7 @@ fn describe(
         }
         if has_details {
             let frame = with_block(&view, block, |block| {
-                Ok(failed_run::of_transaction_with(
+                Ok(failed_run::of_transaction(
                     Detail::Values,
                     block,
                     index,

@@ -21,8 +21,7 @@ use alloy::primitives::B256;
 use praline_chain::{
     block::BlockRecord,
     evm::trace::{
-        self, StructLogOptions, TracerOptions, console::transaction_lines,
-        tree::named_transaction_tree,
+        self, StructLogOptions, TracerOptions, console::transaction_lines, tree::transaction_tree,
     },
 };
 use praline_replica::api::ChainEvent;
@@ -195,8 +194,7 @@ async fn print_traces(context: Arc<Context>, hash: B256) {
             let failed = !record.receipts[index].receipt.status();
             if let Some(trees) = trees.filter(|trees| failed || !trees.failed_only) {
                 let tree = with_names(&named, Some(record.hash), |names| {
-                    let tree =
-                        named_transaction_tree(block, index, trees.style, Some(names), limits);
+                    let tree = transaction_tree(block, index, trees.style, Some(names), limits);
                     Ok(tree?)
                 })?;
                 texts.push(headed(&tree));

@@ -7,7 +7,6 @@ use tokio::sync::watch;
 
 /// The size of a node's data directory, and the room beside it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct DiskUsage {
     /// The size of the directory's files.
     pub used_bytes: u64,
@@ -52,15 +51,17 @@ type CountBranches = Box<dyn Fn() -> BranchUsage + Send + Sync>;
 #[derive(Default, derive_more::Debug)]
 #[debug("Usage")]
 pub(crate) struct Usage {
-    disk: OnceLock<watch::Receiver<DiskUsage>>,
+    disk: Option<watch::Receiver<DiskUsage>>,
     branches: OnceLock<CountBranches>,
 }
 
 impl Usage {
-    /// Sets the source of the disk's figures, once.
     #[cfg(feature = "server")]
-    pub(crate) fn follow_disk(&self, disk: watch::Receiver<DiskUsage>) {
-        self.disk.get_or_init(|| disk);
+    pub(crate) fn new(disk: Option<watch::Receiver<DiskUsage>>) -> Self {
+        Self {
+            disk,
+            branches: OnceLock::new(),
+        }
     }
 
     /// Sets the function that counts the branches, once.
@@ -74,7 +75,7 @@ impl Usage {
 
     /// Returns the disk's figures; `None`: the data is in memory.
     pub(crate) fn disk(&self) -> Option<DiskUsage> {
-        self.disk.get().map(|disk| *disk.borrow())
+        self.disk.as_ref().map(|disk| *disk.borrow())
     }
 
     /// Counts the branches. The caller must not hold their lock.

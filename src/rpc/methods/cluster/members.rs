@@ -96,10 +96,9 @@ async fn identity(call: Call, with_rules: Option<bool>) -> RpcResult {
             let is_logged =
                 chain.adopted().is_some() && chain.policy().knows(call.backend.status().node);
             let settings = is_logged.then(|| chain.policy().values());
-            let copied = rules.config.get().map(|config| &config.copied);
             for (key, value) in [
                 ("config", config),
-                ("memberConfig", json!(copied)),
+                ("memberConfig", json!(rules.config.copied)),
                 ("settings", json!(settings)),
             ] {
                 o.key(key).extend(value.to_string().bytes());

@@ -93,7 +93,7 @@ pub(crate) fn status_json(context: &Context) -> Json {
                 .bytes(),
         );
         super::faults::own(o, "faults", context.node.faults.as_deref());
-        if let Some(port) = context.node.gateway_port.get() {
+        if let Some(port) = context.node.gateway_port {
             o.number("gatewayPort", port);
         }
         o.number("firstBlock", first_block(&*context.backend));

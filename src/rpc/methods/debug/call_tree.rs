@@ -167,7 +167,7 @@ async fn of_transaction(call: Call, hash: B256) -> RpcResult {
         let has_failed = may_have_failure(&record, index);
         let (recorded, failure) = with_block(view, &record, |block| {
             let failure = has_failed
-                .then(|| failed_run::of_transaction_with(Detail::Values, block, index, limits));
+                .then(|| failed_run::of_transaction(Detail::Values, block, index, limits));
             Ok((
                 effects::of_transaction(block, index, limits)?,
                 failure.and_then(Result::ok).flatten(),
@@ -252,7 +252,7 @@ fn with_stack_trace(
     let with_caught = kept.is_some_and(|(_, with_caught)| with_caught);
     let kept = kept.map(|(kept, _)| kept);
     let recorded = effects::of_call(context, asked, None, limits)?;
-    let failure = failed_run::of_call_with(Detail::Values, context, asked, limits)?;
+    let failure = failed_run::of_call(Detail::Values, context, asked, limits)?;
     let trace = failure.map(|frame| {
         let mut trace = explain_in(
             (view, limits),

@@ -58,9 +58,10 @@ async fn trace_transaction(call: Call, hash: B256, config: Option<TraceConfig>) 
     let mut config = config
         .unwrap_or_default()
         .in_form(call.node.conventions.struct_logs);
-    config.step_options.has_depth_zero = call.node.conventions.has_depth_zero;
+    if let TracerOptions::StructLogs(options) = &mut config.tracer {
+        options.has_depth_zero = call.node.conventions.has_depth_zero;
+    }
     run_traced(&call, timeout(&config)?, move |view, limits, _| {
-        limits.set_step_options(config.step_options);
         let ((block, index), tracer) = (find_transaction(view, hash, limits)?, &config.tracer);
         with_tracer(
             view,
@@ -259,7 +260,6 @@ async fn trace_call(
     let timeout = timeout(&config.trace)?;
     let call_gas = execution::call_gas(&call, asked.request.gas);
     let traced = run_traced(&call, timeout, move |view, limits, _| {
-        limits.set_step_options(config.trace.step_options);
         let tracer = &config.trace.tracer;
         if is_pending(id) {
             return execution::at(view, id, call_gas, |context| {

@@ -23,7 +23,7 @@ use alloy::{
     consensus::Transaction as _, eips::BlockId, primitives::U256, rpc::types::state::StateOverride,
 };
 use praline_chain::{
-    evm::bundle::{BundleResult, Failures, call_bundle_noting, call_many_noting},
+    evm::bundle::{BundleResult, Failures, call_bundle, call_many},
     transaction::SignedTransaction,
 };
 
@@ -56,7 +56,7 @@ async fn many(
         at(view, place.block, server.call_gas, |context| {
             let mut failures = Failures::new(is_reported);
             let results = match place.transactions {
-                None => call_many_noting(
+                None => call_many(
                     context,
                     &bundles,
                     state.as_ref(),
@@ -68,7 +68,7 @@ async fn many(
                     let record = view.block_and_state(place.block)?.block;
                     with_block(view, &record, |block| {
                         let after = Some((block, count));
-                        Ok(call_many_noting(
+                        Ok(call_many(
                             context,
                             &bundles,
                             state.as_ref(),
@@ -146,7 +146,7 @@ async fn bundle(call: Call, asked: BundleCall) -> RpcResult {
             server.call_gas,
             |context| {
                 let mut failures = Failures::new(is_reported);
-                let bundled = call_bundle_noting(context, &transactions, limits, &mut failures)?;
+                let bundled = call_bundle(context, &transactions, limits, &mut failures)?;
                 Ok((bundle_json(&bundled, state_block_number), failures))
             },
         )

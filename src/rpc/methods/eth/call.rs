@@ -30,8 +30,7 @@ use praline_chain::{
     evm::{
         call::{self, CallContext, CallError, CallResult, LaterBlocks},
         trace::{
-            TracedCall, batches::call_has_failed_item, failure::call_failure,
-            tree::call_with_named_tree,
+            TracedCall, batches::call_has_failed_item, failure::call_failure, tree::call_with_tree,
         },
     },
 };
@@ -159,8 +158,7 @@ async fn run_call(
         let (request, state, block) = (&asked.request, asked.state.as_ref(), asked.block.as_ref());
         if let (true, Some((style, named))) = (CAN_PRINT, named) {
             let (called, tree) = with_names(&named, None, |names| {
-                let run =
-                    call_with_named_tree(context, request, (state, block), style, Some(names));
+                let run = call_with_tree(context, request, (state, block), style, Some(names));
                 Ok(run?)
             })?;
             return Ok((called, Some(tree)));
@@ -223,8 +221,7 @@ async fn estimate(call: &Call, asked: Arc<TracedCall>, id: BlockId) -> RpcResult
         // Some clients name the latest block when they estimate a transaction that they will send.
         let later = (id.is_pending() || id.is_latest()).then_some(LaterBlocks { chain, now_ms });
         let (precision, overrides) = (conventions.estimates, (state, block));
-        let estimated =
-            call::estimate_for_sending(precision, context, request, overrides, later, console);
+        let estimated = call::estimate_gas(precision, context, request, overrides, later, console);
         let failure = match estimated.result {
             Err(CallError::Reverted { .. } | CallError::Halted(_)) if wants_failure => {
                 call_failure(context, request, state, block)?

@@ -32,9 +32,11 @@ impl Argument for Conditions {
             let value: Option<Number<u64>> = fields.get(&[name])?;
             Ok(value.map(|value| value.0))
         };
-        let mut conditions = Self::default();
-        conditions.block_number = (number("blockNumberMin")?, number("blockNumberMax")?);
-        conditions.timestamp = (number("timestampMin")?, number("timestampMax")?);
+        let mut conditions = Self {
+            block_number: (number("blockNumberMin")?, number("blockNumberMax")?),
+            timestamp: (number("timestampMin")?, number("timestampMax")?),
+            ..Self::default()
+        };
         let Some(known) = fields.input(&["knownAccounts"]) else {
             return Ok(conditions);
         };

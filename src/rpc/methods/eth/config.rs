@@ -58,7 +58,7 @@ async fn capabilities(call: Call) -> RpcResult {
         let blocks = |window| match window {
             Window::Blocks(count) => count,
             // A time has as many blocks as it has now.
-            _ => chain.head().header.number.saturating_sub(first) + 1,
+            Window::Seconds(_) => chain.head().header.number.saturating_sub(first) + 1,
         };
         (first, own.into_iter().chain(keep.blocks).map(blocks).min())
     };

@@ -18,7 +18,7 @@ use alloy::{
 use futures::future::poll_fn;
 use praline_chain::{
     command::{Outcome, SendRule, Write},
-    evm::call::{LaterBlocks, default_gas, estimate_for_sending},
+    evm::call::{LaterBlocks, default_gas, estimate_gas},
     state::StateRead,
 };
 use praline_replica::{
@@ -196,7 +196,7 @@ async fn gas_of_transfer(call: &Call, request: &TransactionRequest) -> Option<u6
             let estimate = |precision| {
                 let later = Some(LaterBlocks { chain, now_ms });
                 let overrides = (None, block.as_ref());
-                estimate_for_sending(precision, context, &request, overrides, later, false).result
+                estimate_gas(precision, context, &request, overrides, later, false).result
             };
             Ok(default_gas(chain, &rules, now_ms, estimate, |_| false).ok())
         })

@@ -26,7 +26,7 @@ use praline_chain::{
     Chain, Rejection,
     accounts::DevAccount,
     command::{Permission, Rule, SendRule},
-    evm::call::{LaterBlocks, default_gas, estimate_for_sending},
+    evm::call::{LaterBlocks, default_gas, estimate_gas},
     keyring::passphrase_hash,
     view::View,
 };
@@ -143,7 +143,7 @@ async fn complete(
                 }
                 let later = Some(LaterBlocks { chain, now_ms });
                 let estimated =
-                    estimate_for_sending(precision, context, &request, (None, None), later, false);
+                    estimate_gas(precision, context, &request, (None, None), later, false);
                 Ok(estimated.result?)
             })
         };

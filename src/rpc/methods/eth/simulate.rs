@@ -17,7 +17,7 @@ use crate::{
 use alloy::eips::BlockId;
 use praline_chain::evm::{
     bundle::Failures,
-    simulate::{CallFailure, CallOutcome, SimulateContext, SimulatedBlock, simulate_noting},
+    simulate::{self, CallFailure, CallOutcome, SimulateContext, SimulatedBlock},
 };
 
 pub(super) const METHODS: &[Method] = methods![
@@ -50,7 +50,7 @@ async fn simulate_v1(call: Call, asked: Simulation, block: Option<BlockId>) -> R
             limits,
         };
         let mut failures = Failures::new(is_reported);
-        let blocks = simulate_noting(&context, &asked.request, &mut failures)?;
+        let blocks = simulate::simulate(&context, &asked.request, &mut failures)?;
         Ok((blocks_json(&blocks, asked.full_transactions), failures))
     })
     .await?;

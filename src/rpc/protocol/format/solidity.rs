@@ -8,7 +8,6 @@ use praline_solidity::{
 };
 
 /// The advice below a failure in a forked contract without sources.
-#[doc(hidden)]
 pub const SOURCES_HINT: &str = "To see the names and lines of forked contracts, pass `--fork-sources` to Praline, which then fetches their sources from Sourcify.";
 
 /// Returns the result of `cluster_artifacts`.

@@ -58,7 +58,6 @@ struct Slot {
 ///
 /// # Errors
 /// The JSON is not that of a tree.
-#[doc(hidden)]
 pub fn tree_text(json: &[u8], width: usize, shows_libraries: bool) -> serde_json::Result<String> {
     let tree: Tree = serde_json::from_slice(json)?;
     let source_of = |row: &Row| tree.sources.get(row.code.as_ref()?.source);

@@ -16,8 +16,8 @@ use alloy::{
     },
 };
 use praline_chain::evm::trace::{
-    CallTracerOptions, Erc7562Options, FlatCallTracerOptions, PrestateTracerOptions, StepOptions,
-    StructLogForm, StructLogOptions, TracerOptions, parity::TraceTypes,
+    CallTracerOptions, Erc7562Options, FlatCallTracerOptions, PrestateTracerOptions, StructLogForm,
+    StructLogOptions, TracerOptions, parity::TraceTypes,
 };
 use std::time::Duration;
 
@@ -30,7 +30,6 @@ pub(crate) struct TraceConfig {
     pub(crate) timeout: Option<String>,
     /// Whether padded struct logs omit the memory, which they include by default.
     disable_memory: bool,
-    pub(crate) step_options: StepOptions,
 }
 
 impl TraceConfig {
@@ -52,7 +51,6 @@ impl Default for TraceConfig {
             tracer: TracerOptions::StructLogs(StructLogOptions::default()),
             timeout: None,
             disable_memory: false,
-            step_options: StepOptions::default(),
         }
     }
 }
@@ -74,7 +72,8 @@ fn read_config(fields: &Fields<'_>) -> Result<TraceConfig, String> {
             limit: fields
                 .get::<u64>(&["limit"])?
                 .map_or(0, |limit| usize::try_from(limit).unwrap_or(usize::MAX)),
-            form: StructLogForm::Geth,
+            only_changed_memory: fields.flag("onlyChangedMemory")?,
+            ..StructLogOptions::default()
         }),
         Some(name) => {
             let config = fields.raw(&["tracerConfig"]);
@@ -83,11 +82,8 @@ fn read_config(fields: &Fields<'_>) -> Result<TraceConfig, String> {
             named(name, config, fields.budget, &mut 0)?
         }
     };
-    let mut step_options = StepOptions::default();
-    step_options.only_changed_memory = fields.flag("onlyChangedMemory")?;
     Ok(TraceConfig {
         tracer,
-        step_options,
         timeout: fields.get(&["timeout"])?,
         disable_memory: fields.raw(&["disableMemory"]) == Some("true")
             || fields.raw(&["enableMemory"]) == Some("false"),

@@ -46,7 +46,6 @@ pub struct GatewayMember {
 
 /// Why a gateway does not start.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum GatewayError {
     /// Two URLs lead to different chains.
     #[error("{0} and {1} belong to different clusters; name the members of one cluster")]

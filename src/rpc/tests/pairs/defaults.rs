@@ -23,7 +23,7 @@ pub(super) fn defaults_of(persona: Option<&str>) -> (Arc<ChainSpec>, Server) {
     let hardfork = defaults.remove("chain.hardfork");
     let mut shared = spec(hardfork.map_or(Hardfork::LATEST, |name| name.parse().unwrap()));
     let spec = Arc::make_mut(&mut shared);
-    spec.local_mut().habits = persona.habits;
+    spec.local.habits = persona.habits;
     for (key, value) in defaults {
         let number = || value.parse::<u64>().unwrap();
         match (key, value) {
@@ -33,7 +33,7 @@ pub(super) fn defaults_of(persona: Option<&str>) -> (Arc<ChainSpec>, Server) {
             }
             ("server.vm_errors_on_rpc_response", "true") => server.failures = Failures::AsGanache,
             ("server.real_blocks_max", _) => server.limits.real_blocks = number(),
-            ("mining.share_timestamps", "true") => spec.local_mut().shares_seconds = Some(true),
+            ("mining.share_timestamps", "true") => spec.local.shares_seconds = Some(true),
             ("chain.chain_id", _) => spec.chain_id = number(),
             ("chain.gas_limit", _) => spec.genesis.gas_limit = number(),
             ("chain.default_gas_price", _) => spec.dev.default_gas_price = Some(number().into()),

@@ -51,11 +51,13 @@ impl Made {
     /// Returns a call of `f()` that runs the instructions of some parts.
     fn frame(&self, ran: &[&str], has_succeeded: bool) -> Frame {
         let pc = |part: &&str| self.parts.iter().position(|own| own == part).unwrap() as u32;
-        let mut frame = Frame::default();
-        frame.address = Some(Address::ZERO);
-        frame.code = self.bundle.record.deployed_bytecode.parse().unwrap();
-        frame.input = keccak256("f()")[..4].to_vec().into();
-        frame.has_succeeded = has_succeeded;
+        let mut frame = Frame {
+            address: Some(Address::ZERO),
+            code: self.bundle.record.deployed_bytecode.parse().unwrap(),
+            input: keccak256("f()")[..4].to_vec().into(),
+            has_succeeded,
+            ..Frame::default()
+        };
         // Each frame begins with the first part.
         for to in ran.iter().map(pc) {
             let from = std::mem::replace(&mut frame.last_pc, to);

@@ -74,7 +74,7 @@ fn a_dev_chain_imports_free_blocks_of_one_second_and_a_chain_of_geth_does_not() 
         spec.forks = crate::spec::ForkSchedule::at_genesis(Hardfork::Shanghai);
         spec.genesis.system_contracts = is_dev;
         let mut into = TestNode::new(Arc::new(spec.clone()));
-        spec.local_mut().shares_seconds = Some(true);
+        spec.local.shares_seconds = Some(true);
         let mut from = TestNode::new(Arc::new(spec));
         adopt(&mut from, &[]);
         let blocks = vec![fill_block(&mut from), fill_block(&mut from)];

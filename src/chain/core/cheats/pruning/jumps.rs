@@ -14,7 +14,6 @@ const READS_MAX: usize = 8192;
 
 /// A jump of the time between two blocks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Jump {
     /// The block after it.
     pub block: u64,

@@ -22,7 +22,6 @@ pub fn format_call(input: &[u8]) -> Option<String> {
 }
 
 /// Returns the arguments of a call to the console, each as its Solidity type and its text.
-#[doc(hidden)]
 pub fn arguments_of_call(input: &[u8]) -> Option<Vec<(String, String)>> {
     let described = |value: &DynSolValue| Some((value.sol_type_name()?.into_owned(), plain(value)));
     decode_call(input)?.iter().map(described).collect()

@@ -79,7 +79,13 @@ fn a_fork_has_the_rules_of_its_block() {
             difficulty: U256::ONE,
             ..Header::default()
         };
-        hardfork_at(chain_id, &header)
+        let json = &serde_json::Value::Null;
+        let block = crate::fork::network::UpstreamBlock {
+            chain_id,
+            header: &header,
+            json,
+        };
+        block.hardfork(block.family(None), json).0
     };
     for (number, timestamp, wanted) in [
         (0, 1_438_269_973, Hardfork::Frontier),

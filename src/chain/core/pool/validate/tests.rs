@@ -374,7 +374,10 @@ fn the_account_must_allow_it() {
         code_hash: KECCAK256_EMPTY,
     };
     let against = |nonce, balance| {
-        against_account(&transaction, Some(&account(nonce, balance))).map_err(|e| e.to_string())
+        let account = account(nonce, balance);
+        against_nonce(&transaction, Some(&account))
+            .and_then(|()| funds(&transaction, Some(&account)))
+            .map_err(|e| e.to_string())
     };
     assert_eq!(against(3, 2_100_007), Ok(()));
     assert_eq!(against(0, 2_100_007), Ok(()), "a gap is no fault");
@@ -386,7 +389,7 @@ fn the_account_must_allow_it() {
         against(3, 2_100_000).unwrap_err(),
         "insufficient funds for gas * price + value: balance 2100000, tx cost 2100007, overshot 7"
     );
-    assert!(against_account(&transaction, None).is_err());
+    assert!(funds(&transaction, None).is_err());
 }
 
 #[test]

@@ -31,7 +31,6 @@ pub struct Instance {
 
 /// A value for the chain to keep.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum Identity {
     /// The random accounts.
     Accounts(Arc<RandomAccounts>),

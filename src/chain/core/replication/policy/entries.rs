@@ -14,7 +14,6 @@ use std::sync::Arc;
 /// The settings of the chain spec that a chain has taken from the policy.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, derive_more::Debug)]
 #[debug("Adopted({digest})")]
-#[non_exhaustive]
 pub struct Adopted {
     /// The settings.
     pub values: Values,
@@ -49,7 +48,6 @@ impl Adopted {
 
 /// An entry about the policy. Its larger parts are JSON, so that they can get more fields.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub enum PolicyChange {
     /// Records a member's config on the main chain.
     Declare {
@@ -98,13 +96,11 @@ impl PolicyChange {
 
 impl Chain {
     /// Returns the settings of the cluster whose main chain this is.
-    #[doc(hidden)]
     pub fn policy(&self) -> &Arc<Policy> {
         &self.appendix.policy
     }
 
     /// Returns what the chain has taken from the policy, if it has.
-    #[doc(hidden)]
     pub fn adopted(&self) -> Option<&Adopted> {
         self.appendix.adopted.as_deref()
     }
@@ -176,7 +172,7 @@ impl Chain {
         let asked = spec::with_values(&configured, &adopted.values, &adopted.keys);
         let own = Arc::make_mut(&mut configured);
         spec::follow_building(own, &asked);
-        own.local_mut().shares_seconds = asked.local().shares_seconds;
+        own.local.shares_seconds = asked.local.shares_seconds;
         for account in &mut own.accounts {
             account.key = *adopted.keys.get(&account.address).unwrap_or(&account.key);
         }

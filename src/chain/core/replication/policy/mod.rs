@@ -69,7 +69,6 @@ pub const EARLIER_CLUSTER: MemberId = 0;
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, derive_more::Debug)]
 #[debug("Declaration({members:?})")]
 #[serde(default, rename_all = "camelCase")]
-#[non_exhaustive]
 pub struct Declaration {
     /// The members that run on this config.
     pub members: Vec<MemberId>,

@@ -77,7 +77,7 @@ pub fn values_of(spec: &ChainSpec) -> Values {
     let others = [
         (ACCOUNTS, accounts.collect()),
         (MINING_MODE, mining),
-        (SHARES_SECONDS, json!(spec.local().shares_seconds)),
+        (SHARES_SECONDS, json!(spec.local.shares_seconds)),
     ];
     let all = read_fields(spec).into_iter().chain(others);
     all.map(|(name, value)| (name.to_owned(), value)).collect()
@@ -87,10 +87,7 @@ pub fn values_of(spec: &ChainSpec) -> Values {
 pub fn with_values(first: &ChainSpec, values: &Values, keys: &Keys) -> ChainSpec {
     let mut spec = first.clone();
     write_fields(&mut spec, values);
-    set(
-        &mut spec.local_mut().shares_seconds,
-        values.get(SHARES_SECONDS),
-    );
+    set(&mut spec.local.shares_seconds, values.get(SHARES_SECONDS));
     if let Some(mode) = values.get(MINING_MODE) {
         set(&mut spec.mining.automine, mode.get("automine"));
         set(&mut spec.mining.interval_ms, mode.get("interval_ms"));

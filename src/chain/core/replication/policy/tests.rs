@@ -131,7 +131,7 @@ fn a_spec_survives_its_values() {
     (asked.dev.default_gas_price, asked.dev.extra_data) =
         (Some(u64::MAX.into()), vec![1, 2].into());
     asked.dev.unlocked.push(Address::repeat_byte(7));
-    asked.local_mut().shares_seconds = Some(true);
+    asked.local.shares_seconds = Some(true);
     asked.accounts.reverse();
     let mut config = Declaration::default();
     config.set_keys(&asked.accounts);

@@ -124,7 +124,7 @@ fn an_estimate_covers_what_an_inner_call_must_have() {
     let burner = AccountOverride::default().with_code(bytes!("6103e85b6001900380600357"));
     let overrides = StateOverride::from_iter([(EMPTY, burner)]);
     state.in_context(|context| {
-        let estimate = estimate_gas(context, &to_contract(), Some(&overrides), None).unwrap();
+        let estimate = estimate_of(context, &to_contract(), Some(&overrides)).unwrap();
         let request = to_contract().gas_limit(estimate);
         assert!(call(context, &request, Some(&overrides), None).is_ok());
         let less = to_contract().gas_limit(estimate - estimate / 20);
@@ -149,7 +149,7 @@ fn the_forks_gas_limit_of_a_transaction_binds_an_estimate() {
         cancel: &NEVER_CANCELLED,
     };
     assert_eq!(
-        message(estimate_gas(&context, &to_contract(), None, None)),
+        message(estimate_of(&context, &to_contract(), None)),
         "gas required exceeds allowance (16777216)"
     );
 }

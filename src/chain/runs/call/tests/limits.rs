@@ -51,7 +51,14 @@ fn a_call_with_a_tree_runs_once() {
             },
             ..*context
         };
-        call_with_tree(&context, &to_contract(), None, None, TreeStyle::default()).unwrap()
+        call_with_tree(
+            &context,
+            &to_contract(),
+            (None, None),
+            TreeStyle::default(),
+            None,
+        )
+        .unwrap()
     });
     assert!(called.result.is_ok() && !tree.is_empty());
     assert_eq!(called.console.len(), 1);
@@ -64,7 +71,7 @@ fn a_tree_that_would_be_too_long_is_left_out() {
         let request = with_input(vec![1; bytes]);
         let (called, tree) = TestState::new(&[])
             .in_context(|context| {
-                call_with_tree(context, &request, None, None, TreeStyle::default())
+                call_with_tree(context, &request, (None, None), TreeStyle::default(), None)
             })
             .unwrap();
         assert!(called.result.is_ok());
@@ -88,7 +95,7 @@ fn a_call_of_many_instructions_has_a_tree_with_its_slots() {
         ..TreeStyle::default()
     };
     let (called, tree) = TestState::new(&hex::decode(code).unwrap())
-        .in_context(|context| call_with_tree(context, &to_contract(), None, None, style))
+        .in_context(|context| call_with_tree(context, &to_contract(), (None, None), style, None))
         .unwrap();
     assert!(called.result.is_ok());
     assert!(tree.contains("storage changes"), "{tree}");

@@ -121,7 +121,7 @@ impl TestState {
     }
 
     fn estimate(&self, request: &TransactionRequest) -> Result<u64, CallError> {
-        self.in_context(|context| estimate_gas(context, request, None, None))
+        self.in_context(|context| estimate_of(context, request, None))
     }
 }
 
@@ -477,4 +477,20 @@ fn rejections_of_calls_are_distinguished() {
         error,
         CallError::Rejected(Rejection::InsufficientFundsForCall { want, .. }) if want == U256::MAX
     ));
+}
+
+pub(crate) fn estimate_of(
+    context: &CallContext<'_>,
+    request: &TransactionRequest,
+    state: Option<&StateOverride>,
+) -> Result<u64, CallError> {
+    estimate_gas(
+        Precision::Tolerant,
+        context,
+        request,
+        (state, None),
+        None,
+        false,
+    )
+    .result
 }

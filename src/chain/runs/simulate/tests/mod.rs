@@ -56,7 +56,7 @@ fn simulate_within(
             memory: None,
         },
     };
-    simulate(context, request)
+    simulate(&context, request, &mut Failures::default())
 }
 
 fn blocks(blocks: Vec<BlockStateCalls>) -> SimulateRequest {

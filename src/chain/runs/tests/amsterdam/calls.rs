@@ -49,7 +49,7 @@ fn request(node: &TestNode, to: Address, value: u64) -> TransactionRequest {
 
 fn estimate(node: &TestNode, to: Address, value: u64) -> Result<u64, CallError> {
     in_context(node, |context| {
-        call::estimate_gas(context, &request(node, to, value), None, None)
+        crate::call::tests::estimate_of(context, &request(node, to, value), None)
     })
 }
 
@@ -82,7 +82,7 @@ fn simulated(
         trace_transfers: true,
         validation,
     };
-    Ok(simulate(context, &request)?.remove(0))
+    Ok(simulate(&context, &request, &mut crate::bundle::Failures::default())?.remove(0))
 }
 
 #[test]
@@ -107,7 +107,7 @@ fn each_creation_of_an_account_is_predicted_with_the_gas_of_its_new_account() {
             .from(account(&node, 0))
             .input(initcode.to_vec().into());
         let estimate = in_context(&node, |context| {
-            call::estimate_gas(context, &creation, None, None)
+            crate::call::tests::estimate_of(context, &creation, None)
         });
         let simulation = simulated(&node, vec![creation], CALL_GAS_MIN).unwrap();
         let mined = run(&mut node, TxKind::Create, 0, &initcode, estimate.unwrap());

@@ -23,28 +23,28 @@ use std::{
 
 /// A transaction whose outcome changes.
 #[derive(Debug)]
-pub struct Finding {
+pub(crate) struct Finding {
     /// The transaction.
-    pub transaction: Arc<SignedTransaction>,
+    pub(crate) transaction: Arc<SignedTransaction>,
     /// The number of its block.
-    pub block: u64,
+    pub(crate) block: u64,
     /// The change.
-    pub change: Change,
+    pub(crate) change: Change,
 }
 
 /// The result of a rehearsal.
 #[derive(Debug)]
-pub struct Rehearsal {
+pub(crate) struct Rehearsal {
     /// The start of the replay.
-    pub beginning: ReplayStart,
+    pub(crate) beginning: ReplayStart,
     /// The number of different transactions.
-    pub transactions: usize,
+    pub(crate) transactions: usize,
     /// The changes, in the order of their transactions.
-    pub findings: Vec<Finding>,
+    pub(crate) findings: Vec<Finding>,
 }
 
 /// Rehearses the transactions in the directory of a stopped node.
-pub fn of_node(
+pub(crate) fn of_node(
     node: &StoppedNode,
     to: Option<LogIndex>,
     comparison: Comparison,
@@ -65,7 +65,7 @@ pub fn of_node(
 }
 
 /// Rehearses the transactions in a backup.
-pub fn of_file(
+pub(crate) fn of_file(
     path: &Path,
     to: Option<LogIndex>,
     comparison: Comparison,

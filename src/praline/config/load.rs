@@ -1,43 +1,16 @@
-//! The program's own config. [`ClusterConfig`] is released and cannot grow, so newer settings stand beside it here.
+//! Reads a config from its file, and finds what to warn about.
 
 use super::{
-    BUILTIN_CONFIG, ClusterConfig, ConfigError, DEFAULT_CONFIG_PATH, OwnKeys, Settings,
-    chains::ChainsConfig, document::Document, resolve::resolve, text,
+    BUILTIN_CONFIG, Config, ConfigError, DEFAULT_CONFIG_PATH, MemberConfig, SecretSource, Settings,
+    document::Document, genesis, resolve::resolve, text,
 };
-use praline_chain::spec::{ChainSpec, LocalOptions};
-use praline_chain::{policy::names, pruning::Window};
-use std::{
-    mem,
-    net::SocketAddr,
-    ops::{Deref, DerefMut},
-    path::Path,
-    sync::Arc,
+use praline_chain::{
+    policy::names,
+    pruning::Window,
+    spec::{ChainSpec, Hardfork},
 };
-
-/// The checked settings of a cluster, with those that each member has for itself.
-#[derive(Clone, derive_more::Debug)]
-pub(crate) struct Config {
-    pub(super) cluster: Arc<ClusterConfig>,
-    /// The settings that are neither stored with the chain nor compared between members.
-    pub(crate) local: LocalOptions,
-    /// The named chains, and the networks that they may fork.
-    pub(crate) chains: ChainsConfig,
-    /// The indexes of the dev accounts that `--lock` locks.
-    pub(crate) locked_accounts: Vec<usize>,
-    /// The keys that are not meant for tests.
-    pub(crate) own_keys: OwnKeys,
-    /// The keys that the file and the flags set, without any default.
-    #[debug(skip)]
-    pub(super) written: Arc<toml::Table>,
-    /// The windows of history that flags set, each with the file's own value.
-    pub(crate) replaced_windows: Vec<(&'static str, Option<Window>)>,
-    /// Whether a stored chain keeps the real clock, although the config asks for another one.
-    pub(crate) keeps_real_clock: bool,
-    /// Whether the chain takes the rules that the config does not name from its first dump.
-    pub(crate) has_dumped_rules: bool,
-    /// The address of the gateway that this process serves.
-    pub(crate) gateway: Option<SocketAddr>,
-}
+use praline_types::is_loopback;
+use std::{path::Path, sync::Arc};
 
 impl Config {
     /// Reads a file, applies the flags and checks the result.
@@ -82,10 +55,21 @@ impl Config {
         Ok(config)
     }
 
+    /// Returns what version 0.2.0 made of the same genesis file, if that is another chain.
+    pub(crate) fn earlier_reading(&self) -> Option<&ChainSpec> {
+        let (spec, _) = self.genesis_source.as_ref()?.earlier.as_ref()?;
+        Some(spec)
+    }
+
     /// Replaces the chain spec by another reading of the same config.
-    pub(crate) fn read_as(&mut self, mut spec: ChainSpec) {
-        let source = spec.local_mut().genesis_source.take();
-        self.local.genesis_source = source.or(self.local.genesis_source.take());
+    pub(crate) fn read_as(&mut self, spec: ChainSpec) {
+        if self.earlier_reading() == Some(&spec) {
+            let earlier = self
+                .genesis_source
+                .take()
+                .and_then(|new| new.earlier.clone());
+            self.genesis_source = earlier.map(|(_, source)| source);
+        }
         self.chain = spec;
     }
 
@@ -96,19 +80,57 @@ impl Config {
             .is_some_and(|keys| keys.get(key).is_some())
     }
 
-    /// Returns the chain spec for a replica, whose released constructor takes this node's options from there.
+    /// Returns the chain spec for a replica, with this node's own settings.
     pub(crate) fn replica_rules(&self) -> Arc<ChainSpec> {
         let mut rules = self.rules();
-        let local = Arc::make_mut(&mut rules).local_mut();
-        (local.shares_seconds, local.habits) = (self.local.shares_seconds, self.local.habits);
-        local.chosen_base_fee = self.local.chosen_base_fee;
-        local.keeps_wallets = self.local.keeps_wallets;
+        Arc::make_mut(&mut rules).local = self.local;
         rules
     }
 
     /// Returns warnings for the user, to be shown before the start.
     pub(crate) fn warnings(&self) -> Vec<String> {
-        let mut warnings = self.warnings_with(&self.local);
+        let mut members = self.members.iter();
+        let is_exposed = members.any(|member| matches!(member.secret, SecretSource::InFile(_)));
+        let is_private = self.is_on_one_machine() && self.peer_host.is_loopback();
+        let mut warnings = Vec::new();
+        // The key of a single node needs no protection, because there are no peers.
+        if is_exposed && !is_private && self.members.len() > 1 {
+            warnings.push(
+                "the config shows the secret keys of this cluster; create private ones with `praline keys --out FILE`"
+                    .to_owned(),
+            );
+        }
+        // Tabs connect through the relay, which is local.
+        let is_elsewhere =
+            |entry: &MemberConfig| !entry.is_tab() && !is_loopback(&entry.member.peer_address);
+        if self.members.iter().any(is_elsewhere) && self.peer_host.is_loopback() {
+            warnings.push(format!(
+                "members of {} are on other machines, but this node listens for peers at {} alone: set `host` in \
+                 `[peers]` or pass `--peer-host 0.0.0.0`",
+                self.name(),
+                self.peer_host,
+            ));
+        }
+        if self
+            .rules()
+            .forks
+            .activation(Hardfork::AmsterdamDraft)
+            .is_some()
+        {
+            warnings.push(
+                "this chain began with a draft of `amsterdam` and keeps its rules: no access lists, slot numbers or \
+                 reservoir of state gas (EIP-7928, 7843, 8037); start a new chain for the final ones"
+                    .to_owned(),
+            );
+        }
+        warnings.extend(genesis::warnings(self));
+        if self.history.ignores_anvil() {
+            warnings.push(
+                "`--prune-history` and `--transaction-block-keeper` delete nothing, because an earlier version may have \
+                 begun this chain; `--keep-history` prunes it"
+                    .to_owned(),
+            );
+        }
         if self.keeps_real_clock {
             warnings.push(
                 "this chain keeps the real clock that it began with; only a new chain continues \
@@ -154,44 +176,4 @@ fn replaced_windows(
     ];
     windows.retain(|(name, _)| settings.get(name).is_some());
     windows
-}
-
-impl Deref for Config {
-    type Target = ClusterConfig;
-
-    fn deref(&self) -> &ClusterConfig {
-        &self.cluster
-    }
-}
-
-impl DerefMut for Config {
-    fn deref_mut(&mut self) -> &mut ClusterConfig {
-        Arc::make_mut(&mut self.cluster)
-    }
-}
-
-/// The released API has the local settings in the chain spec.
-impl From<ClusterConfig> for Config {
-    fn from(mut cluster: ClusterConfig) -> Self {
-        Self {
-            local: mem::take(cluster.chain.local_mut()),
-            cluster: Arc::new(cluster),
-            chains: ChainsConfig::default(),
-            locked_accounts: Vec::new(),
-            own_keys: OwnKeys::default(),
-            written: Arc::default(),
-            replaced_windows: Vec::new(),
-            keeps_real_clock: false,
-            has_dumped_rules: false,
-            gateway: None,
-        }
-    }
-}
-
-impl From<Config> for ClusterConfig {
-    fn from(config: Config) -> Self {
-        let mut cluster = Arc::unwrap_or_clone(config.cluster);
-        *cluster.chain.local_mut() = config.local;
-        cluster
-    }
 }
