@@ -41,7 +41,7 @@ test('called ganache-cli, it is one ganache that takes any phrase', async (t) =>
   await node.call('anvil_setCode', SOMEONE, '0x5f5ffd');
   const hash = await node.call('eth_sendTransaction', { from, to: SOMEONE });
   assert.equal((await node.call('eth_getTransactionReceipt', hash)).status, '0x0');
-  assert.match(refusal('--mnemonic', 'brownie'), /not a usable mnemonic/);
+  assert.match(refusal('--mnemonic', 'brownie'), /is not in BIP-39's English list/);
 });
 
 test('like ganache, the hardfork is shanghai, and only a chain that is kept has fixed accounts', async (t) => {

@@ -187,5 +187,5 @@ export const NOT_GENERATED = {
   '--load-state --fork-transaction-hash': 'need data that other tests have',
   '--coverage --gas-stats --gas-stats-json --verbosity': "concern only Hardhat's own reports",
   '--detach': 'leaves a process behind',
-  '--celo --fork.network': 'are refused, as docs/options.md says',
+  '--celo --fork.network --passphrase': 'are refused, as docs/options.md says',
 };

@@ -81,7 +81,7 @@ const SEND = `cast send --unlocked --from ${ALICE}`;
 const CAUSES = {
   'Address already in use': 'praline --nodes 1 --port ${URL##*:}',
   'is in use by another praline': 'praline --nodes 1 --port 0 --data-dir chain',
-  'was made with chain id': 'praline --nodes 1 --port 0 --data-dir stopped --chain-id 5',
+  'was made with': 'praline --nodes 1 --port 0 --data-dir stopped --chain-id 5',
   'execution reverted': `${SEND} --create 0x5f5ffd`,
   'max code size exceeded': `${SEND} --create 0x6160005ff3; ${SEND} --create 0x6160015ff3`,
   'exceeds block gas limit': `${SEND} --gas-limit 30000001 ${BOB}`,
@@ -95,6 +95,7 @@ const CAUSES = {
   'the token is unknown, or was revoked': 'cast chain-id --rpc-url $URL/t/praline_0',
   'notifications not supported': 'cast rpc eth_subscribe newHeads',
   'header not found': `cast rpc eth_getBalance ${ALICE} 0x99`,
+  'invalid block range params': `cast rpc evm_mine; cast rpc eth_getLogs '{"fromBlock": "0x1", "toBlock": "0x0"}'`,
   'filter not found': 'cast rpc eth_getFilterChanges 0x99',
   'no slot found': `cast rpc anvil_dealERC20 ${ALICE} ${BOB} 5`,
   "is not after the previous block's timestamp": 'cast rpc evm_mine 5',
