@@ -88,7 +88,7 @@ def test_a_fork_of_a_named_network_moves_with_its_changes() -> None:
             assert [(found["network"], found["kept"]) for found in report["conflicts"]] == [("0x7", "0x5")]
             branches = await provider.branch(chains=True)
             eth = AsyncWeb3(branches.chain("pr")).eth
-            assert [await eth.chain_id, await eth.get_balance(ALICE), await eth.get_balance(BOB)] == [8453, 5, 7]
+            assert [await eth.chain_id, await eth.get_balance(ALICE), await eth.get_balance(BOB)] == [313378453, 5, 7]
             assert await branches.increase_time(1) == ["main", "pr"]
             assert await provider.delete_chain("pr")
             assert await provider.list_chains() == []

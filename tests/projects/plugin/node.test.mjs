@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { OF_MAIN_CHAIN, SAVING } from '../../../src/npm/lib/branch-flags.cjs';
@@ -160,6 +160,8 @@ for (const version of [2, 3]) {
           await call('evm_mine');
           assert.equal(await call('eth_blockNumber'), head);
           await program.stop();
+          // That version recorded no flags either.
+          rmSync(join(flags[1], 'node1/first-start.json'), { force: true });
         }
       });
 
