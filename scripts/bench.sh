@@ -48,7 +48,7 @@ fi
 if [[ "${1:-}" == --instructions ]]; then
     shift
     command -v valgrind >/dev/null || { echo "--instructions needs valgrind" >&2 && exit 2; }
-    baseline=${PRALINE_BASELINE:-$(PRALINE_PROFILE=release scripts/old.sh --last)}
+    baseline=${PRALINE_BASELINE:-$(PRALINE_PROFILE=release scripts/old.sh)}
     [[ -n $baseline ]] || exit 1
     program --config "profile.release.package.praline.strip='none'"
     exec node benches/everyday/instructions.mjs "$baseline" "$@"

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Builds the versions that wrote tests/cluster/golden, and prints their paths as a list like PATH. With them the tests upgrade
-# clusters node by node, under load:
+# Builds the last release that wrote tests/cluster/golden, and prints its path. With it the tests
+# upgrade clusters node by node, under load:
 #
 #   PRALINE_OLD=$(scripts/old.sh) cargo test --workspace --test cluster golden::
 #
-# Arguments name some of the directories in tests/cluster/golden; `--last [N]` names the newest, or the N newest. Each
-# binary is kept in target/VERSION. A version whose commit is not in this clone is skipped.
-# Each version is built with its own lock file, so that the tests notice when a library such as revm changes its behaviour.
+# An argument names another directory in tests/cluster/golden. The binary is kept in target/VERSION.
+# It is built with its own lock file, so that the tests notice when a library such as revm changes
+# its behaviour.
 # PRALINE_PROFILE names another profile than `dev`, such as `dist`. PRALINE_SKIPS: see scripts/test.sh.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -50,30 +50,17 @@ build() {
     mv "$2.$$" "$2"
 }
 
-if [[ ${1:-} == --last ]]; then
+if [[ $# -eq 0 ]]; then
     # Commits are listed newest first.
-    last=$(cat "$golden"/*/commit | git rev-list --no-walk --ignore-missing --stdin 2>/dev/null | sed -n "1,${2:-1}p") || true
+    last=$(cat "$golden"/*/commit | git rev-list --no-walk --ignore-missing --stdin 2>/dev/null | sed -n 1p) || true
     if [[ -z $last ]]; then
         skip "the last release: this clone has no commit of an earlier version"
         exit
     fi
-    set --
-    for commit in $last; do set -- "$@" "$(dirname "$(grep -l "^${commit:0:7}" "$golden"/*/commit)")"; done
+    set -- "$(dirname "$(grep -l "^${last:0:7}" "$golden"/*/commit)")"
 fi
-[[ $# -gt 0 ]] || set -- "$golden"/*/
-programs=
-for version; do
-    version=$(basename "$version")
-    commit=$(cat "$golden/$version/commit")
-    program="$target/$version/praline"
-    [[ $profile == dev ]] || program="$target/$version/$profile/praline"
-    if [[ ! -x $program ]]; then
-        if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
-            skip "version $version: this clone lacks the commit $commit"
-            continue
-        fi
-        build "$commit" "$program"
-    fi
-    programs+="${programs:+:}$program"
-done
-echo "$programs"
+version=$(basename "$1")
+program="$target/$version/praline"
+[[ $profile == dev ]] || program="$target/$version/$profile/praline"
+[[ -x $program ]] || build "$(cat "$golden/$version/commit")" "$program"
+echo "$program"

@@ -38,7 +38,6 @@ peers="$projects peers-install"
 step tab-release             weekly  build           1000 '+rust tabs npm'                  embed_release_tab
 step build                   named   build            900 '+rust'                           cargo test --locked --workspace --no-run
 step old                     named   build              1 '+rust'                           build_last_release
-step all-old                 named   build              5 '+rust'                           build_all_releases
 step check                   second  build            180 '+rust +clippy'                   as_one_test scripts/check.sh --lints
 step js-tracer               weekly  build            160 '+rust'                           as_one_test scripts/check.sh --js-tracer
 
@@ -64,7 +63,6 @@ step kills                   preview alone             60 "$clients +rust"      
 step seeds                   preview alone             30 'build +rust'                     test_first_seeds
 step rust                    second  alone           1350 "$clients proxy +rust"            test_rust
 step upgrade                 second  alone             20 'build old +rust'                 test_upgrade
-step all-upgrades            weekly  alone            400 'build all-old +rust'             test_all_upgrades
 step page                    long    alone            290 "$projects browser proxy ~chromium retry" node tests/clients/page/run.mjs
 step tabs                    second  alone            170 "$clients tab browser ~chromium retry" test_tabs
 step gateway                 second  alone            280 "$projects pip proxy ~go"         test_gateway
@@ -160,12 +158,7 @@ embed_release_tab() {
 
 build_tab() { is_selected tab-release || PRALINE_TAB_PROFILE=tab-dev scripts/browser.sh --build-tab; }
 
-build_last_release() { [[ -n "${PRALINE_OLD:-}" ]] || scripts/old.sh --last >"$log/old"; }
-
-# scripts/old.sh skips the releases whose commits a shallow clone lacks, which is a failure here.
-build_all_releases() {
-    PRALINE_SKIPS="$log/all-old.skips" scripts/old.sh >"$log/all-old" && [[ ! -s $log/all-old.skips ]]
-}
+build_last_release() { [[ -n "${PRALINE_OLD:-}" ]] || scripts/old.sh >"$log/old"; }
 
 # PRALINE_PACKAGES names a directory that scripts/package.sh has filled, to take instead of a build.
 test_packages() {
@@ -218,8 +211,6 @@ test_rust() {
 }
 
 test_upgrade() { PRALINE_OLD="${PRALINE_OLD:-$(cat "$log/old")}" rust_tests -- upgraded; }
-
-test_all_upgrades() { PRALINE_OLD=$(cat "$log/all-old") test_upgrade; }
 
 # The tests that are left out bound a time, expect a particular leader, or run under job control,
 # which takes a pause for Ctrl-Z.

@@ -17,7 +17,7 @@ jobs:
     steps:
       - uses: actions/checkout@v6
         with:
-          fetch-depth: 0 # scripts/old.sh builds earlier versions
+          fetch-depth: 0 # scripts/old.sh builds the last release
       - uses: actions/setup-node@v6
         with:
           node-version: 20
@@ -54,11 +54,11 @@ jobs:
             target/*/praline
             !target/debug/praline
             !target/doc/praline
-          key: earlier-versions-${{ hashFiles('tests/cluster/golden/*/commit', 'scripts/old.sh') }}
-      - name: Build the earlier versions
+          key: last-release-${{ hashFiles('tests/cluster/golden/*/commit', 'scripts/old.sh') }}
+      - name: Build the last release
         run: |
-          programs=$(scripts/old.sh)
-          echo "PRALINE_OLD=$programs" >>"$GITHUB_ENV"
+          program=$(scripts/old.sh)
+          echo "PRALINE_OLD=$program" >>"$GITHUB_ENV"
       - run: .ci/run --long
   systems:
     strategy:

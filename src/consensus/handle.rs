@@ -215,6 +215,10 @@ impl<RT: AsyncRuntime> Consensus<RT> {
 
     /// Returns what this member waits for, if its cluster is not available yet.
     pub fn waiting(&self) -> Option<Waiting> {
+        let outdated = self.transport.outdated();
+        if !outdated.is_empty() && self.leader().leader.is_none() {
+            return Some(Waiting::Upgrade { outdated });
+        }
         if let Some(waiting) = self.waiting.get() {
             return Some(waiting);
         }
@@ -245,11 +249,6 @@ impl<RT: AsyncRuntime> Consensus<RT> {
             lost.clear();
         }
         lost
-    }
-
-    /// Returns the members that are known to run release 9bdc5ad, which announces no protocol version.
-    pub async fn older_members(&self) -> Vec<MemberId> {
-        self.members_before(1).await
     }
 
     /// Returns the members that run a protocol version below `protocol`, or are silent and were last seen with one.

@@ -63,6 +63,7 @@ pub use network::message::fuzz_messages;
 pub use network::{
     peers::{MessageKind, PeerCalls, PeerError, PeerService, TimedCalls, Transport},
     protocol::KnownProtocols,
+    screen::screened,
     snapshot::{MemorySpool, SnapshotSpool, SpoolWriter},
 };
 pub use progress::Progress;

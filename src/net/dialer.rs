@@ -4,10 +4,10 @@
 //! doubles up to one second, with jitter. It ends early when the peer connects to this node, which shows that it is up.
 
 use super::{
-    PROTOCOL_VERSION, Shared,
+    Shared,
     connection::{self, CloseReason, Link},
     executor::timeout,
-    handshake::{HandshakeError, OLDER_VERSION},
+    handshake::HandshakeError,
     limits::{HANDSHAKE_TIMEOUT, RECONNECT_MAX, RECONNECT_MIN},
     metrics::{NetMetrics, Refusal},
 };
@@ -34,8 +34,6 @@ pub(super) struct Peer {
     retry: Notify,
     /// Whether the peer was removed from the cluster.
     removed: watch::Sender<bool>,
-    /// Whether its last greeting was that of release 9bdc5ad.
-    is_older: AtomicBool,
     /// Whether its machine refused the last attempt to connect.
     is_refusing: AtomicBool,
 }
@@ -50,7 +48,6 @@ impl Peer {
             link: Mutex::default(),
             retry: Notify::new(),
             removed: watch::Sender::new(false),
-            is_older: AtomicBool::new(false),
             is_refusing: AtomicBool::new(false),
         }
     }
@@ -134,8 +131,6 @@ async fn keep_connected(shared: &Arc<Shared>, peer: &Peer) {
         peer.is_refusing.store(is_refusing, Ordering::Relaxed);
         match result {
             Ok(ended) => {
-                // The peer may restart with a newer version.
-                peer.is_older.store(false, Ordering::Relaxed);
                 pause = RECONNECT_MIN;
                 is_logged = false;
                 tracing::info!(peer = peer.name, "lost the connection: {ended}");
@@ -143,9 +138,6 @@ async fn keep_connected(shared: &Arc<Shared>, peer: &Peer) {
                     shared.metrics.refuse(&peer.name, refusal);
                 }
             }
-            Err(HandshakeError::Refused(Refusal::Version {
-                theirs: OLDER_VERSION,
-            })) if !peer.is_older.swap(true, Ordering::Relaxed) => continue,
             Err(HandshakeError::Refused(refusal)) => shared.metrics.refuse(&peer.name, refusal),
             Err(HandshakeError::Io(error)) => {
                 if !std::mem::replace(&mut is_logged, true) {
@@ -167,13 +159,7 @@ async fn connect(shared: &Arc<Shared>, peer: &Peer) -> Result<CloseReason, Hands
     let address = peer.address.lock().clone();
     let dial = async {
         let mut stream = shared.connector.connect(peer.key, &address).await?;
-        let version = if peer.is_older.load(Ordering::Relaxed) {
-            OLDER_VERSION
-        } else {
-            PROTOCOL_VERSION
-        };
-        let session = shared.identity.initiate(&mut stream, peer.id, version);
-        let session = session.await?;
+        let session = shared.identity.initiate(&mut stream, peer.id).await?;
         Ok::<_, HandshakeError>((stream, session))
     };
     let (stream, session) = timeout(&*shared.executor, HANDSHAKE_TIMEOUT, dial)

@@ -1,6 +1,6 @@
 //! Entry points for fuzzing the bytes of unauthenticated and of faulty peers.
 
-use super::{PROTOCOL_VERSION, frame::Reassembly, handshake::Identity};
+use super::{frame::Reassembly, handshake::Identity};
 use ed25519_dalek::SigningKey;
 use praline_types::PublicKey;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -41,7 +41,7 @@ pub fn handshake(data: &[u8]) {
     runtime.block_on(async {
         let (mut here, mut there) = tokio::io::duplex(1 << 16);
         if greets {
-            drop(there.write_all(&identity.greeting(PROTOCOL_VERSION)).await);
+            drop(there.write_all(&identity.greeting()).await);
         }
         drop(there.write_all(&rest[..rest.len().min(1 << 15)]).await);
         drop(there.shutdown().await);

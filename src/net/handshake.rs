@@ -7,11 +7,8 @@
 //!   authenticates the greetings, so a man in the middle cannot change them.
 //!
 //! ```text
-//! greeting, version 3   "PRLN" 3, the cluster's id (zeros: none yet), the digest of the config
-//! greeting, version 2   "PRLN" 2, the cluster's id (none yet: the digest of the config)
+//! greeting   "PRLN" 3, the cluster's id (zeros: none yet), the digest of the config
 //! ```
-//!
-//! Version 2 is that of release 9bdc5ad. If the peer responds with version 2, the dialer retries with that version.
 //!
 //! Source: the Noise Protocol Framework (rev. 34), pattern XX; libp2p's noise specification for the signature of the
 //! static key by the identity key.
@@ -27,8 +24,6 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 const PATTERN: &str = "Noise_XX_25519_ChaChaPoly_BLAKE2s";
 const MAGIC: [u8; 4] = *b"PRLN";
-/// The protocol version of release 9bdc5ad.
-pub(super) const OLDER_VERSION: u8 = 2;
 /// The size of [`MAGIC`] and the version.
 const GREETING_HEAD_BYTES: usize = MAGIC.len() + 1;
 const SIGNATURE_DOMAIN: &[u8] = b"praline-noise-static-key:";
@@ -113,28 +108,13 @@ impl Identity {
     }
 
     /// Returns the greeting of this member.
-    pub(super) fn greeting(&self, version: u8) -> Vec<u8> {
-        let mut greeting = [&MAGIC[..], &[version]].concat();
-        let cluster = self.cluster().map(|id| id.0);
-        if version == OLDER_VERSION {
-            greeting.extend(cluster.unwrap_or(self.config));
-        } else {
-            greeting.extend(cluster.unwrap_or_default());
-            greeting.extend(self.config);
-        }
-        greeting
+    pub(super) fn greeting(&self) -> Vec<u8> {
+        let cluster = self.cluster().unwrap_or_default();
+        [&MAGIC[..], &[PROTOCOL_VERSION], &cluster[..], &self.config].concat()
     }
 
     fn check(&self, theirs: &Greeting) -> Result<(), Refusal> {
         let own = self.cluster();
-        if theirs.version == OLDER_VERSION {
-            let expected = own.map_or(self.config, |id| id.0);
-            return if theirs.config == expected {
-                Ok(())
-            } else {
-                Err(Refusal::Cluster)
-            };
-        }
         if !is_same_cluster(own, theirs.cluster) {
             return Err(Refusal::OtherStart);
         }
@@ -190,12 +170,11 @@ impl Identity {
         &self,
         stream: &mut S,
         expected: MemberId,
-        version: u8,
     ) -> Result<Session, HandshakeError>
     where
         S: AsyncRead + AsyncWrite + Unpin,
     {
-        let mut first = self.greeting(version);
+        let mut first = self.greeting();
         let mut noise = self.noise(true, &first)?;
         let mut buffer = [0; MESSAGE_LIMIT];
         let length = noise.write_message(&[], &mut buffer)?;
@@ -203,20 +182,13 @@ impl Identity {
         stream.write_all(&first).await?;
 
         let theirs = read_greeting(stream).await?;
-        if theirs.version != version {
-            return Err(Refusal::Version {
-                theirs: theirs.version,
-            }
-            .into());
-        }
         self.check(&theirs)?;
         let message = read_message(stream).await?;
         let length = noise.read_message(&message, &mut buffer)?;
-        // In version 2 the greetings are equal, and the prologue covers both.
         let (payload, bound) = buffer[..length]
             .split_at_checked(PAYLOAD_BYTES)
             .ok_or(Refusal::Handshake)?;
-        if version != OLDER_VERSION && bound != theirs.bytes {
+        if bound != theirs.bytes {
             return Err(Refusal::Handshake.into());
         }
         let member = self.verify(payload, noise.get_remote_static())?;
@@ -252,12 +224,12 @@ impl Identity {
             Ok(theirs) => theirs,
             Err(error) => {
                 if let HandshakeError::Refused(Refusal::Version { .. }) = &error {
-                    stream.write_all(&self.greeting(PROTOCOL_VERSION)).await?;
+                    stream.write_all(&self.greeting()).await?;
                 }
                 return Err(error);
             }
         };
-        let own = self.greeting(theirs.version);
+        let own = self.greeting();
         if let Err(refusal) = self.check(&theirs) {
             // Send the greeting even to a peer of another cluster, so that it can log the reason.
             stream.write_all(&own).await?;
@@ -269,9 +241,7 @@ impl Identity {
         noise.read_message(&message, &mut buffer)?;
 
         let mut payload = self.payload().to_vec();
-        if theirs.version != OLDER_VERSION {
-            payload.extend(&own);
-        }
+        payload.extend(&own);
         let mut response = own;
         let length = noise.write_message(&payload, &mut buffer)?;
         push_message(&mut response, &buffer[..length]);
@@ -298,10 +268,9 @@ impl Identity {
 
 /// The first message of a peer, in plain text.
 struct Greeting {
-    version: u8,
     /// `None` before the peer has joined a cluster.
     cluster: Option<ClusterId>,
-    /// The digest of its config; in version 2 the id of its cluster, if it has one.
+    /// The digest of its config.
     config: [u8; 32],
     bytes: Vec<u8>,
 }
@@ -313,6 +282,9 @@ async fn read_greeting<S: AsyncRead + Unpin>(stream: &mut S) -> Result<Greeting,
     if magic != MAGIC {
         return Err(Refusal::NotAPeer.into());
     }
+    if version != PROTOCOL_VERSION {
+        return Err(Refusal::Version { theirs: version }.into());
+    }
     let mut bytes = head.to_vec();
     let mut digest = async || -> io::Result<[u8; 32]> {
         let mut digest = [0; 32];
@@ -320,14 +292,9 @@ async fn read_greeting<S: AsyncRead + Unpin>(stream: &mut S) -> Result<Greeting,
         bytes.extend(digest);
         Ok(digest)
     };
-    let cluster = match version {
-        OLDER_VERSION => None,
-        PROTOCOL_VERSION => Some(ClusterId::from(digest().await?)).filter(|id| !id.is_zero()),
-        theirs => return Err(Refusal::Version { theirs }.into()),
-    };
+    let cluster = Some(ClusterId::from(digest().await?)).filter(|id| !id.is_zero());
     let config = digest().await?;
     Ok(Greeting {
-        version,
         cluster,
         config,
         bytes,

@@ -67,7 +67,7 @@ use std::{
 };
 use tokio::sync::{mpsc, watch};
 
-/// The protocol version of this program. That of release 9bdc5ad is accepted too (see `handshake`).
+/// The protocol version of this program.
 pub const PROTOCOL_VERSION: u8 = 3;
 
 /// The reason why the network could not be started.

@@ -56,7 +56,8 @@ impl fmt::Display for Refusal {
                 let ours = super::PROTOCOL_VERSION;
                 return write!(
                     f,
-                    "it has version {theirs} of the peers' protocol, and this node version {ours}"
+                    "it has version {theirs} of the peers' protocol, and this node version {ours}: \
+                     stop all members, give them the same binary, and start them again"
                 );
             }
             Self::Cluster => {

@@ -389,7 +389,7 @@ export interface ChainSummary {
   /** Whether it is in the option `chains`. */
   readonly configured: boolean;
   readonly asleep: boolean;
-  /** Its estimated memory. Nodes before 0.5.0 lack this field and the following. */
+  /** Its estimated memory. */
   readonly memoryBytes?: number;
   /** The node counts these three from its start. */
   readonly requests?: number;

@@ -88,11 +88,7 @@ export async function startNode({ flags: given = [], chains = [], networks = {},
   const url = running ?? `http://${await node?.started}`;
   node?.hold(false);
   /** @type {{ name: string, url: string, configured: boolean }[]} */
-  const named = await call(url, 'chain_list').catch((error) => {
-    // A running node may be of an earlier version.
-    if (running && chains.length === 0) return [];
-    throw error;
-  });
+  const named = await call(url, 'chain_list');
   const all = Object.fromEntries([['main', url], ...named.map((chain) => [chain.name, chain.url])]);
   const names = chains.map((chain) => String(chain).split('@')[0]);
   if (running && names.some((name) => !Object.hasOwn(all, name))) {

@@ -221,7 +221,7 @@ pub struct Status {
     pub members: Vec<Member>,
     /// Why it cannot write at present.
     pub reason: Option<String>,
-    /// Its data directory; `None`: its data is in memory. Versions before 0.3.0 lack this field and the following.
+    /// Its data directory; `None`: its data is in memory.
     pub disk: Option<Disk>,
     /// The number of the first block that it keeps.
     pub first_block: Option<u64>,
@@ -229,15 +229,15 @@ pub struct Status {
     pub branches: Option<u64>,
     /// The number of snapshots to which the chain can revert.
     pub snapshots: Option<u64>,
-    /// Whether it has lost contact with a majority. Versions before 0.4.0 lack this field and the following.
+    /// Whether it has lost contact with a majority.
     #[serde(default)]
     pub isolated: bool,
     /// What an operator should look at, such as a wrong clock.
     #[serde(default)]
     pub warnings: Vec<String>,
-    /// The sums over the named chains, if there are any. Versions before 0.5.0 lack this field.
+    /// The sums over the named chains, if there are any.
     pub chains: Option<ChainTotals>,
-    /// The settings that decide how much history the cluster keeps. Versions before 0.6.0 lack this field.
+    /// The settings that decide how much history the cluster keeps.
     #[serde(default)]
     pub history: Vec<HistoryWindow>,
 }

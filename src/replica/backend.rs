@@ -1,6 +1,5 @@
 //! Implements [`Backend`] for a running member: its reads, writes and status.
 
-mod fallback;
 pub(crate) mod interface;
 mod policy;
 
@@ -13,7 +12,7 @@ use crate::{
     },
     chains::Chains,
     config::Reads,
-    log::{LogStatus, versions},
+    log::LogStatus,
     peers::Peers,
     read_index::unavailable,
     shared::EventHook,
@@ -26,7 +25,7 @@ use praline_chain::{
     Chain,
     archive::Archive,
     block::BlockRecord,
-    command::{Command, Extension, Intent, Outcome, Write},
+    command::{Command, Extension, Intent, Outcome},
     facts::{Certainty, FactKey},
     refresh::RefreshReport,
 };
@@ -48,23 +47,6 @@ impl Replica {
         command: Command,
         request: Option<RequestId>,
     ) -> Result<Outcome, WriteError> {
-        if let Command::Extension(Extension::Intent(_) | Extension::Ruled(_)) = command {
-            let outdated = versions::outdated(&*self.0.log, &command).await;
-            if !outdated.is_empty() {
-                let names: Vec<_> = outdated
-                    .into_iter()
-                    .map(|id| self.0.members.name(id))
-                    .collect();
-                return Box::pin(fallback::write_steps(
-                    self,
-                    Some(&self.0.router),
-                    command,
-                    request,
-                    &names,
-                ))
-                .await;
-            }
-        }
         let outcome = match request {
             Some(request) => Box::pin(self.0.router.write_once(command, request)).await?,
             None => self.0.router.write(command).await?,
@@ -156,20 +138,12 @@ impl Replica {
 }
 
 impl Backend for Replica {
-    fn write(&self, write: Write) -> BoxFuture<'_, Result<Outcome, WriteError>> {
-        Box::pin(self.commit(write.into(), None))
-    }
-
-    fn write_extension(&self, extension: Extension) -> BoxFuture<'_, Result<Outcome, WriteError>> {
-        Box::pin(self.commit(Command::Extension(extension), None))
-    }
-
-    fn write_once(
+    fn submit(
         &self,
         command: Command,
-        request: RequestId,
+        request: Option<RequestId>,
     ) -> BoxFuture<'_, Result<Outcome, WriteError>> {
-        Box::pin(self.commit(command, Some(request)))
+        Box::pin(self.commit(command, request))
     }
 
     fn peers(&self) -> Option<Peers> {
@@ -382,10 +356,6 @@ impl Backend for Replica {
 
     fn watch_failures(&self) -> Option<Arc<crate::failure_watch::FailureWatch>> {
         Some(self.0.shared.failure_watches.begin())
-    }
-
-    fn has_member_before(&self, protocol: u32) -> BoxFuture<'_, bool> {
-        Box::pin(async move { !self.0.log.members_before(protocol).await.is_empty() })
     }
 
     fn ask_observer(

@@ -47,14 +47,14 @@ pub(super) enum Request {
     },
     /// Proxies a query to the upstream network of the fork. Any member can serve it.
     Upstream(UpstreamQuery),
-    /// Waits until the member has applied an entry. Versions before 0.2.0 refuse it.
+    /// Waits until the member has applied an entry.
     Applied {
         /// The entry.
         index: LogIndex,
         /// The time for which the sender waits for the response.
         limit_ms: u64,
     },
-    /// As [`Request::Write`], for an extension. Versions up to 0.2.0 refuse it.
+    /// As [`Request::Write`], for an extension.
     Extension {
         /// The request id, equal for all retries.
         request: RequestId,
@@ -63,14 +63,14 @@ pub(super) enum Request {
         /// The time for which the sender waits for the response.
         limit_ms: u64,
     },
-    /// Requests the chaos URLs that live at a member. Versions up to 0.2.0 refuse it.
+    /// Requests the chaos URLs that live at a member.
     ChaosUrls {
         /// The entry that the member applies first, because it may revoke the token of a URL.
         index: LogIndex,
         /// The longest wait for that entry.
         limit_ms: u64,
     },
-    /// Passes a message to the member's observer. Versions up to 0.2.0 refuse it.
+    /// Passes a message to the member's observer.
     Observer {
         /// The message.
         message: String,
@@ -79,11 +79,11 @@ pub(super) enum Request {
         /// The longest wait for that entry.
         limit_ms: u64,
     },
-    /// Passes a message to the member's server. Versions up to 0.3.0 refuse it.
+    /// Passes a message to the member's server.
     Server(Bytes),
-    /// Passes a request to the named chain with a number. Versions up to 0.3.0 refuse it.
+    /// Passes a request to the named chain with a number.
     Chain(u64, Bytes),
-    /// Requests the names of the networks for which the member has a URL. Versions up to 0.4.0 refuse it.
+    /// Requests the names of the networks for which the member has a URL.
     Networks,
 }
 
@@ -119,7 +119,7 @@ pub(super) enum Response {
     ChangeMembers(Result<MemberId, MembershipError>),
     /// The response of the upstream network.
     Upstream(Result<UpstreamResponse, UpstreamError>),
-    /// The last entry that the member has applied. From 0.4.0 on, an `Option<Pulse>` follows.
+    /// The last entry that the member has applied. An `Option<Pulse>` follows.
     Applied(Option<LogIndex>),
     /// The numbers of the chaos URLs that live at the member.
     ChaosUrls(Vec<u64>),
@@ -143,9 +143,9 @@ pub(super) enum UpstreamQuery {
     Call(ForkPoint, String, String),
     /// Sets another URL, which must lead to the same network.
     SetUrl(String),
-    /// Finds a block of the same network for a new fork; `None`: the newest one. Versions up to 0.2.0 refuse it.
+    /// Finds a block of the same network for a new fork; `None`: the newest one.
     Base(ForkPoint, Option<String>),
-    /// Does the same for a chain that is no fork yet. Versions up to 0.4.0 refuse it.
+    /// Does the same for a chain that is no fork yet.
     FirstBase(Option<String>),
 }
 
@@ -213,7 +213,7 @@ where
     Ok((message, more))
 }
 
-/// Returns the report that a member's clients watch a chain. Up to 0.5.0, its receiver sees a plain report of use.
+/// Returns the report that a member's clients watch a chain.
 pub(super) fn watch_report(number: u64) -> Bytes {
     let no_anchor: Option<praline_chain::session::Anchor> = None;
     encode(&(Request::Chain(number, Bytes::new()), no_anchor, true)).unwrap_or_default()

@@ -40,8 +40,6 @@ pub struct Peer {
     pub name: String,
     /// Whether it responds at present.
     pub responds: bool,
-    /// Whether it runs 0.3.0 or earlier, whose server takes no messages.
-    pub is_older: bool,
 }
 
 /// The other members of a cluster.
@@ -96,14 +94,10 @@ impl Peers {
     /// Returns the other members, by id.
     pub fn all(&self) -> Vec<Peer> {
         let members = self.members.membership().members.into_iter();
-        let peer = |(id, member): (MemberId, praline_types::Member)| {
-            let (responds, is_older) = self.contact.hears(id);
-            Peer {
-                id,
-                name: member.name,
-                responds,
-                is_older,
-            }
+        let peer = |(id, member): (MemberId, praline_types::Member)| Peer {
+            id,
+            name: member.name,
+            responds: self.contact.hears(id),
         };
         members
             .filter(|(id, _)| *id != self.own())
@@ -126,11 +120,6 @@ impl Peers {
             .map(|peer| self.contact.answers(peer.id, limit));
         let asked: FuturesUnordered<_> = asked.collect();
         asked.any(|has_answered| ready(!has_answered)).await
-    }
-
-    /// Returns whether a member is known to have a lower protocol.
-    pub async fn any_before(&self, protocol: u32) -> bool {
-        !self.members.log.members_before(protocol).await.is_empty()
     }
 
     /// Returns why this node is cut off, if it has lost a contact that it had.

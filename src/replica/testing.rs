@@ -485,11 +485,6 @@ impl TestCluster {
         self.hub.leases.lock().unwrap().extend(indexes);
     }
 
-    /// Lets these members run release 9bdc5ad.
-    pub fn set_old(&self, members: &[MemberId]) {
-        self.set_protocol(members, 0);
-    }
-
     /// Lets these members run a version of the protocol.
     pub fn set_protocol(&self, members: &[MemberId], protocol: u32) {
         *self.hub.old.lock().unwrap() = (members.to_vec(), protocol);

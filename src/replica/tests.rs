@@ -9,7 +9,6 @@ mod fees;
 mod forking;
 mod layers;
 mod mining;
-mod older;
 mod pace;
 mod producer;
 mod reset;

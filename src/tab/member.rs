@@ -11,7 +11,7 @@ use alloy::primitives::{B256, B512};
 use ed25519_dalek::{Signer as _, SigningKey};
 use praline_chain::{archive::Archive, spec::ChainSpec};
 use praline_consensus::{
-    ClusterId, ClusterRecord as _, Consensus, ConsensusConfig, Transport, Workers,
+    ClusterId, ClusterRecord as _, Consensus, ConsensusConfig, Transport, Workers, screened,
 };
 use praline_net::{
     Circuits, LocalPeers, MESSAGE_LIMIT_BYTES, Net, NetConfig, NetEnvironment, NetError,
@@ -117,7 +117,7 @@ impl TabMember {
         let opened = open(&config, &files, &events).await?;
         let mut drawn = [0; 32];
         getrandom::fill(&mut drawn).map_err(|_| TabError::Randomness)?;
-        let record = TabRecord::new(files, config.config_id, ClusterId::from(drawn));
+        let record = TabRecord::new(files, ClusterId::from(drawn));
         let circuits = Circuits::new(HostSocket, identity.clone(), config.config_id.0);
         let net_config = NetConfig {
             id: config.member,
@@ -236,7 +236,7 @@ fn start_faults(
     net: &Net,
     environment: &Arc<dyn Environment>,
 ) -> (Option<Arc<Control>>, Arc<dyn Transport>) {
-    let net: Arc<dyn Transport> = Arc::new(net.clone());
+    let net = screened::<TabRuntime>(Arc::new(net.clone()), config.members.clone());
     if !config.allow_faults {
         return (None, net);
     }

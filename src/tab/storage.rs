@@ -107,19 +107,17 @@ impl RecoveryMarker for TabMark {
 pub(crate) struct TabRecord {
     files: Files,
     known: Mutex<Option<ClusterId>>,
-    config: ClusterId,
     drawn: ClusterId,
     net: OnceLock<Net>,
 }
 
 impl TabRecord {
-    /// Loads the stored id. `config` is the digest of the config, and `drawn` a random id for a new cluster.
-    pub(crate) fn new(files: Files, config: ClusterId, drawn: ClusterId) -> Self {
+    /// Loads the stored id. `drawn` is a random id for a new cluster.
+    pub(crate) fn new(files: Files, drawn: ClusterId) -> Self {
         let known = files.find(CLUSTER).and_then(|id| id.parse().ok());
         Self {
             files,
             known: Mutex::new(known),
-            config,
             drawn,
             net: OnceLock::new(),
         }
@@ -159,9 +157,5 @@ impl ClusterRecord for TabRecord {
 
     fn draw(&self) -> ClusterId {
         self.drawn
-    }
-
-    fn of_config(&self) -> ClusterId {
-        self.config
     }
 }

@@ -75,42 +75,24 @@ fn archive(version: &str, name: &str) -> PathBuf {
         .join(format!("{name}.tar.gz"))
 }
 
-/// Returns the commands through which the harness starts older versions.
-fn old_programs() -> Vec<Vec<String>> {
-    let paths = std::env::var("PRALINE_OLD").unwrap_or_default();
-    if paths.is_empty() {
-        crate::harness::skip("PRALINE_OLD names no earlier version; scripts/old.sh builds them");
+/// Returns the command through which the harness starts the last release. Without it, the test
+/// counts as skipped.
+pub(crate) fn last_release() -> Option<Vec<String>> {
+    let path = std::env::var("PRALINE_OLD").unwrap_or_default();
+    if path.is_empty() {
+        crate::harness::skip("PRALINE_OLD names no earlier version; scripts/old.sh builds it");
+        return None;
     }
     // The harness passes the path of the current program as the first argument.
     let script = r#"shift; exec "$0" "$@""#;
-    let through = |path| ["sh", "-c", script, path].map(str::to_owned).to_vec();
-    paths.split_terminator(':').map(through).collect()
+    Some(["sh", "-c", script, &path].map(str::to_owned).to_vec())
 }
 
 /// Returns the program whose data is made, and the path of one of its archives.
 fn release_to_record(name: &str) -> (Vec<String>, PathBuf) {
-    let old = old_programs().pop().expect("PRALINE_OLD names the program");
+    let old = last_release().expect("PRALINE_OLD names the program");
     let version = std::env::var("PRALINE_GOLDEN").expect("PRALINE_GOLDEN names the directory");
     (old, archive(&version, name))
-}
-
-/// Returns the older versions that have a flag, or those that lack it. Without any, the test counts as skipped.
-pub(crate) async fn old_programs_by_flag(flag: &str, has_it: bool) -> Vec<Vec<String>> {
-    let mut found = Vec::new();
-    for old in old_programs() {
-        if ended(&old, Path::new("."), &["--help"])
-            .await
-            .stdout
-            .contains(flag)
-            == has_it
-        {
-            found.push(old);
-        }
-    }
-    if found.is_empty() {
-        crate::harness::skip("PRALINE_OLD names no version that this test is about");
-    }
-    found
 }
 
 /// Returns a node's view of the chain, without the fields that differ between versions.

@@ -98,10 +98,7 @@ impl<RT: AsyncRuntime> LeaderFailover<RT> {
         let configured = configured.map(|(id, member)| (*id, member.clone()));
         let others = known.iter().filter(|id| **id != self.id);
         let probes = join_all(others.map(|id| Probe::request::<RT>(&*self.transport, *id))).await;
-        let named = probes
-            .into_iter()
-            .flatten()
-            .filter_map(|probe| probe.details);
+        let named = probes.into_iter().flatten().map(|probe| probe.details);
         let new: BTreeMap<MemberId, Member> = named
             .flat_map(|details| details.members)
             .chain(configured)

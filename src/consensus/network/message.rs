@@ -35,6 +35,8 @@ use std::{
 /// The version of this protocol, raised with each feature that all members must understand.
 /// `chain/core/command/protocol.rs` lists the releases.
 pub(crate) const PROTOCOL: u32 = 8;
+/// The oldest version with which a member may take part in a cluster.
+pub(crate) const OLDEST_PROTOCOL: u32 = 7;
 /// The timeout of a [`Probe`].
 pub(crate) const PROBE_TIMEOUT: Duration = Duration::from_millis(500);
 
@@ -83,8 +85,8 @@ pub(crate) struct PeerStatus {
     pub(crate) voters: BTreeSet<MemberId>,
 }
 
-/// The status fields that versions after 9bdc5ad append to [`Response::Status`]. This struct is frozen: new fields must
-/// follow it as a separate value.
+/// The fields that follow [`Response::Status`]. This struct is frozen: new fields must follow it as
+/// a separate value.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Details {
     /// See [`PROTOCOL`].
@@ -101,13 +103,11 @@ pub(crate) struct Details {
 #[derive(Clone)]
 pub(crate) struct Probe {
     pub(crate) status: PeerStatus,
-    /// `None`: the member runs release 9bdc5ad.
-    pub(crate) details: Option<Details>,
-    /// The voter sets in its log: one, or two in joint consensus. Encoded after [`Details`]. Empty if an older version
-    /// sent only their union.
+    /// Encoded as an `Option`.
+    pub(crate) details: Details,
+    /// The voter sets in its log: one, or two in joint consensus. Encoded after [`Details`].
     pub(crate) voter_sets: Vec<BTreeSet<MemberId>>,
-    /// The leader that proposed the last membership. Encoded after the voter sets. `None` if there is no membership, or
-    /// an older version did not send it.
+    /// The leader that proposed the last membership. Encoded after the voter sets. `None` if there is no membership.
     pub(crate) membership_leader: Option<LeaderId>,
     /// The versions that it has stored of the other members. Encoded last, unless there are none.
     pub(crate) protocols: Versions,
@@ -127,13 +127,10 @@ impl Probe {
 
     /// Returns whether the cluster has had a leader, that is, the log has grown past its first entry or its backup.
     pub(crate) fn led(&self) -> bool {
-        match &self.details {
-            Some(details) => details.led,
-            None => self.status.last_log_index > Some(0),
-        }
+        self.details.led
     }
 
-    /// Returns the voter sets, each of which needs a majority. An older version sends one set.
+    /// Returns the voter sets, each of which needs a majority.
     pub(crate) fn voter_sets(&self) -> Vec<&BTreeSet<MemberId>> {
         if self.voter_sets.is_empty() || failpoint::is_enabled(Failpoint::VoterSetsMerged) {
             return vec![&self.status.voters];
@@ -145,7 +142,7 @@ impl Probe {
     pub(crate) fn encode(&self) -> Bytes {
         let status = Response::Status(self.status.clone());
         let bytes = postcard::to_extend(&status, Vec::new());
-        let bytes = bytes.and_then(|bytes| postcard::to_extend(&self.details, bytes));
+        let bytes = bytes.and_then(|bytes| postcard::to_extend(&Some(&self.details), bytes));
         let bytes = bytes.and_then(|bytes| postcard::to_extend(&self.voter_sets, bytes));
         let mut bytes = bytes.and_then(|bytes| postcard::to_extend(&self.membership_leader, bytes));
         if !self.protocols.is_empty() {
@@ -160,12 +157,13 @@ impl Probe {
         let Response::Status(status) = response else {
             return None;
         };
-        let (details, rest) = postcard::take_from_bytes(rest).unwrap_or_default();
+        let (details, rest) = postcard::take_from_bytes::<Option<Details>>(rest).ok()?;
+        // A member that is too old may end here, and must still be recognized as such.
         let (voter_sets, rest) = postcard::take_from_bytes(rest).unwrap_or_default();
         let (membership_leader, rest) = postcard::take_from_bytes(rest).unwrap_or_default();
         Some(Self {
             status,
-            details,
+            details: details?,
             voter_sets,
             membership_leader,
             protocols: postcard::from_bytes(rest).unwrap_or_default(),

@@ -12,6 +12,7 @@ pub(crate) mod message;
 pub(crate) mod peers;
 mod pipeline;
 pub(crate) mod protocol;
+pub(crate) mod screen;
 pub(crate) mod service;
 pub(crate) mod snapshot;
 pub(crate) mod wire;

@@ -75,6 +75,11 @@ pub trait Transport: Send + Sync + 'static {
         false
     }
 
+    /// Returns the names of the members that are refused because their version is too old.
+    fn outdated(&self) -> Vec<String> {
+        Vec::new()
+    }
+
     /// Sets the service for requests of a kind; `None` removes it.
     fn serve(&self, kind: MessageKind, service: Option<Arc<dyn PeerService>>);
 

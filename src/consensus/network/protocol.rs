@@ -8,7 +8,7 @@
 //! has had no older member nothing is stored, and a silent member counts as upgraded.
 
 use super::{
-    message::{PROTOCOL, Probe},
+    message::{OLDEST_PROTOCOL, PROTOCOL, Probe},
     peers::Transport,
 };
 use crate::start::identity::ClusterRecord;
@@ -93,6 +93,10 @@ impl Protocols {
     fn change(&self, change: impl FnOnce(&mut Versions)) {
         let mut known = self.known.lock();
         change(&mut known);
+        // An even older member gets no entry, and can only return after its upgrade.
+        for protocol in known.values_mut() {
+            *protocol = OLDEST_PROTOCOL.max(*protocol);
+        }
         let stored = self.record.protocols();
         let has_older = known.values().any(|protocol| *protocol < PROTOCOL);
         let next = KnownProtocols {
@@ -117,11 +121,9 @@ fn learn(known: &mut Versions, members: &[MemberId], probes: &[(MemberId, Probe)
         *own = (*protocol).max(*own);
     }
     for (id, probe) in probes {
-        // Release 9bdc5ad announces none.
-        let details = probe.details.as_ref();
-        known.insert(*id, details.map_or(0, |details| details.protocol));
+        known.insert(*id, probe.details.protocol);
     }
 }
 
 #[cfg(test)]
-mod tests;
+pub(super) mod tests;

@@ -192,7 +192,7 @@ impl<RT: AsyncRuntime> RaftService<RT> {
         let voter_sets = metrics.membership_config.membership().get_joint_config();
         Probe {
             status,
-            details: Some(details),
+            details,
             voter_sets: voter_sets.clone(),
             membership_leader: metrics
                 .membership_config

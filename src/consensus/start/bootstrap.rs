@@ -200,7 +200,7 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
             return false;
         };
         let mut led = peers.iter().filter(|(_, peer)| peer.led());
-        let is_own = led.all(|(_, peer)| self.cluster_of(peer) == Some(stored));
+        let is_own = led.all(|(_, peer)| peer.details.cluster == Some(stored));
         if self.prior == PriorState::Unused && is_own {
             self.identity.propose(stored);
             return true;
@@ -267,10 +267,8 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
     /// can already vote has one.
     async fn agree(&self, peers: &[(MemberId, Probe)]) -> bool {
         let is_proposer = self.is_proposer(peers);
-        let taken = peers
-            .iter()
-            .find(|(_, peer)| peer.status.votes || peer.details.is_none());
-        if let Some(cluster) = taken.and_then(|(_, peer)| self.cluster_of(peer)) {
+        let taken = peers.iter().find(|(_, peer)| peer.status.votes);
+        if let Some(cluster) = taken.and_then(|(_, peer)| peer.details.cluster) {
             self.identity.propose(cluster);
         } else if is_proposer && self.identity.cluster().is_none() {
             self.identity.propose(self.identity.record().draw());
@@ -280,7 +278,7 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
         };
         let differ = peers
             .iter()
-            .filter(|(_, peer)| self.cluster_of(peer) != Some(own));
+            .filter(|(_, peer)| peer.details.cluster != Some(own));
         let differ: Vec<MemberId> = differ.map(|(id, _)| *id).collect();
         if is_proposer {
             let proposals = differ.iter().map(|id| {
@@ -292,14 +290,6 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
             join_all(proposals).await;
         }
         differ.is_empty()
-    }
-
-    /// Returns a peer's cluster id, settled or proposed.
-    fn cluster_of(&self, peer: &Probe) -> Option<ClusterId> {
-        match &peer.details {
-            Some(details) => details.cluster,
-            None => Some(self.identity.record().of_config()),
-        }
     }
 
     /// Returns the term of this member's vote.
@@ -495,11 +485,11 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
         let cluster = self.identity.settled().or_else(|| {
             let led = peers.iter().filter(|(_, peer)| peer.led());
             let clusters: BTreeSet<ClusterId> =
-                led.filter_map(|(_, peer)| self.cluster_of(peer)).collect();
+                led.filter_map(|(_, peer)| peer.details.cluster).collect();
             let first = clusters.first().copied()?;
             (clusters.len() == 1).then_some(first)
         })?;
-        let is_in = |peer: &Probe| is_same_cluster(Some(cluster), self.cluster_of(peer));
+        let is_in = |peer: &Probe| is_same_cluster(Some(cluster), peer.details.cluster);
         let of_cluster = peers.iter().filter(|(_, peer)| is_in(peer));
         let of_cluster: Vec<_> = of_cluster.cloned().collect();
         Some((cluster, newest_leader(&self.renumbered(&of_cluster))?))

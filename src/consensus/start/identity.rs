@@ -6,8 +6,8 @@
 //! accepts an entry, and keeps a second copy with the application's state. A new member adopts the id of the cluster
 //! that it joins.
 //!
-//! *Format.* The id is appended to each consensus request as 32 trailing bytes. Release 9bdc5ad neither sends nor
-//! checks it. A cluster that 9bdc5ad started keeps the digest of its config as id.
+//! *Format.* The id is appended to each consensus request as 32 trailing bytes.
+//! A cluster that release 9bdc5ad started keeps the digest of its config as id.
 
 use crate::network::{
     peers::{MessageKind, PeerError, PeerService, Transport},
@@ -44,8 +44,6 @@ pub trait ClusterRecord: Send + Sync + fmt::Debug + 'static {
     fn leave(&self);
     /// Returns a random id for a new cluster.
     fn draw(&self) -> ClusterId;
-    /// Returns the id that release 9bdc5ad derives from the config.
-    fn of_config(&self) -> ClusterId;
     /// Returns the stored versions of the other members.
     fn protocols(&self) -> KnownProtocols {
         KnownProtocols::default()
@@ -89,10 +87,6 @@ impl ClusterRecord for MemoryRecord {
 
     fn draw(&self) -> ClusterId {
         self.drawn
-    }
-
-    fn of_config(&self) -> ClusterId {
-        ClusterId::ZERO
     }
 }
 
@@ -204,6 +198,10 @@ impl Transport for Stamped {
 
     fn serve(&self, kind: MessageKind, service: Option<Arc<dyn PeerService>>) {
         self.inner.serve(kind, service);
+    }
+
+    fn outdated(&self) -> Vec<String> {
+        self.inner.outdated()
     }
 
     fn connect_members(&self, members: &BTreeMap<MemberId, Member>) {

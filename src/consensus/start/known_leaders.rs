@@ -16,13 +16,14 @@ use std::collections::{BTreeMap, BTreeSet};
 /// An unused backup has its config's membership at the backup's last index, so it counts only if no peer has had a
 /// leader. Terms are compared before indexes, because a partitioned leader may have a higher index of an older term.
 pub(super) fn with_latest_membership(peers: &[(MemberId, Probe)]) -> Option<&Probe> {
-    let peers = || peers.iter().map(|(_, peer)| peer);
-    // An older version does not send the term.
-    let has_term =
-        |peer: &Probe| peer.membership_leader.is_some() || peer.status.membership_at.is_none();
-    let have_terms = peers().all(has_term);
-    let leader = |peer: &Probe| peer.membership_leader.filter(|_| have_terms);
-    peers().max_by_key(|peer| (peer.led(), leader(peer), peer.status.membership_at))
+    let peers = peers.iter().map(|(_, peer)| peer);
+    peers.max_by_key(|peer| {
+        (
+            peer.led(),
+            peer.membership_leader,
+            peer.status.membership_at,
+        )
+    })
 }
 
 /// Returns the peers under their ids in the latest membership. A member that was removed and added again has a new id,
@@ -31,8 +32,8 @@ pub(super) fn renumbered(
     peers: &[(MemberId, Probe)],
     keys: &BTreeMap<MemberId, PublicKey>,
 ) -> Vec<(MemberId, Probe)> {
-    let latest = with_latest_membership(peers).and_then(|peer| peer.details.as_ref());
-    let members = latest.map(|details| &details.members);
+    let latest = with_latest_membership(peers);
+    let members = latest.map(|peer| &peer.details.members);
     let current = |asked: MemberId| {
         let (key, mut members) = (keys.get(&asked)?, members?.iter());
         let found = members.find(|(_, member)| member.public_key == *key)?;

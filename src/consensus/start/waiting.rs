@@ -27,6 +27,11 @@ pub enum Waiting {
         /// How many of them are needed.
         needed: usize,
     },
+    /// Some members run a version that can only be upgraded with a full stop.
+    Upgrade {
+        /// Their names.
+        outdated: Vec<String>,
+    },
 }
 
 impl fmt::Display for Waiting {
@@ -64,6 +69,13 @@ impl fmt::Display for Waiting {
                 "waiting for {}: a majority of the members must run. If others were added while this node was off, \
                  write a new config for it with `praline member config`",
                 some(missing, *needed)
+            ),
+            Self::Upgrade { outdated } => write!(
+                f,
+                "{} {} Praline 0.6.0 or earlier: stop all members, replace the binary, and start \
+                 them again",
+                list(outdated),
+                if outdated.len() == 1 { "runs" } else { "run" }
             ),
         }
     }

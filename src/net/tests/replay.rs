@@ -2,14 +2,12 @@
 
 use super::secret;
 use crate::{
-    PROTOCOL_VERSION,
-    handshake::{HandshakeError, Identity, OLDER_VERSION, Session},
+    handshake::{HandshakeError, Identity, Session},
     metrics::Refusal,
 };
 use praline_types::{MemberId, PublicKey};
 use tokio::io::{self, AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 
-const VERSIONS: [u8; 2] = [PROTOCOL_VERSION, OLDER_VERSION];
 /// Larger than all messages of a handshake together.
 const BUFFER_BYTES: usize = 4096;
 
@@ -41,12 +39,12 @@ async fn forward(mut from: impl AsyncRead + Unpin, mut to: impl AsyncWrite + Unp
 }
 
 /// Lets `initiator` dial member 2 through an attacker, who forwards all bytes to `responder` and back.
-async fn intercept(initiator: &Identity, responder: &Identity, version: u8) -> (Side, Side) {
+async fn intercept(initiator: &Identity, responder: &Identity) -> (Side, Side) {
     let (mut dialling, near) = io::duplex(BUFFER_BYTES);
     let (mut dialled, far) = io::duplex(BUFFER_BYTES);
     let ((from_near, to_near), (from_far, to_far)) = (io::split(near), io::split(far));
     let (initiated, responded, sent, returned) = tokio::join!(
-        async move { initiator.initiate(&mut dialling, 2, version).await },
+        async move { initiator.initiate(&mut dialling, 2).await },
         async move { responder.respond(&mut dialled).await },
         forward(from_near, to_far),
         forward(from_far, to_near),
@@ -57,31 +55,27 @@ async fn intercept(initiator: &Identity, responder: &Identity, version: u8) -> (
 #[tokio::test]
 async fn a_replayed_handshake_is_refused_by_both_sides() {
     let (first, second) = (identity(1, &[2]), identity(2, &[1]));
-    for version in VERSIONS {
-        let ((initiated, sent), (responded, returned)) = intercept(&first, &second, version).await;
-        assert_eq!(initiated.unwrap().member, 2);
-        assert_eq!(responded.unwrap().member, 1);
+    let ((initiated, sent), (responded, returned)) = intercept(&first, &second).await;
+    assert_eq!(initiated.unwrap().member, 2);
+    assert_eq!(responded.unwrap().member, 1);
 
-        let mut replay = io::join(&sent[..], io::sink());
-        let responded = second.respond(&mut replay).await;
-        assert_eq!(refusal(responded), Refusal::Handshake, "{version}");
-        let mut replay = io::join(&returned[..], io::sink());
-        let initiated = first.initiate(&mut replay, 2, version).await;
-        assert_eq!(refusal(initiated), Refusal::Handshake, "{version}");
-    }
+    let mut replay = io::join(&sent[..], io::sink());
+    let responded = second.respond(&mut replay).await;
+    assert_eq!(refusal(responded), Refusal::Handshake);
+    let mut replay = io::join(&returned[..], io::sink());
+    let initiated = first.initiate(&mut replay, 2).await;
+    assert_eq!(refusal(initiated), Refusal::Handshake);
 }
 
 #[tokio::test]
 async fn a_handshake_that_is_echoed_is_refused() {
     let first = identity(1, &[2]);
-    for version in VERSIONS {
-        let (mut dialling, mirror) = io::duplex(BUFFER_BYTES);
-        let (from, to) = io::split(mirror);
-        let first = &first;
-        let initiate = async move { first.initiate(&mut dialling, 2, version).await };
-        let (initiated, _) = tokio::join!(initiate, forward(from, to));
-        assert_eq!(refusal(initiated), Refusal::Handshake, "{version}");
-    }
+    let (mut dialling, mirror) = io::duplex(BUFFER_BYTES);
+    let (from, to) = io::split(mirror);
+    let first = &first;
+    let initiate = async move { first.initiate(&mut dialling, 2).await };
+    let (initiated, _) = tokio::join!(initiate, forward(from, to));
+    assert_eq!(refusal(initiated), Refusal::Handshake);
 }
 
 /// The member's own port responds with a valid proof, but of the wrong key.
@@ -92,10 +86,8 @@ async fn a_handshake_that_is_reflected_to_its_own_member_is_refused() {
         (&[1, 2], Refusal::WrongMember),
     ] {
         let first = identity(1, peers);
-        for version in VERSIONS {
-            let ((initiated, _), (responded, _)) = intercept(&first, &first, version).await;
-            assert_eq!(refusal(initiated), wanted, "{version}");
-            responded.unwrap_err();
-        }
+        let ((initiated, _), (responded, _)) = intercept(&first, &first).await;
+        assert_eq!(refusal(initiated), wanted);
+        responded.unwrap_err();
     }
 }

@@ -135,7 +135,7 @@ pub struct ChainInfo {
     pub configured: bool,
     /// Whether it is not in that node's memory.
     pub asleep: bool,
-    /// Its estimated memory at that node. Versions before 0.5.0 lack this field and the following.
+    /// Its estimated memory at that node.
     pub memory_bytes: Option<u64>,
     /// The calls that that node has served for it since its start.
     pub requests: Option<u64>,

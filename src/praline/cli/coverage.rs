@@ -124,11 +124,7 @@ async fn show(flags: &CoverageFlags, printer: &Printer) -> Result<(), CoverageEr
     // After a reset, the counts cannot be asked for again.
     flags.lcov.as_deref().map(reports::prepare).transpose()?;
     let include = Some(&flags.include).filter(|include| !include.is_empty());
-    let mut options = json!([{"reset": flags.reset, "include": include}]);
-    // A node of 0.3.0 refuses the field.
-    if !flags.exclude.is_empty() {
-        options[0]["exclude"] = json!(flags.exclude);
-    }
+    let options = json!([{"reset": flags.reset, "include": include, "exclude": flags.exclude}]);
     let response: Option<Response> = call(&flags.node.url, "cluster_coverage", options).await?;
     let Response { report, warnings } = response.ok_or(CoverageError::NotMeasured)?;
     for warning in &warnings {

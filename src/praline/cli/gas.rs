@@ -109,11 +109,7 @@ async fn show(flags: &GasFlags, printer: &Printer) -> Result<(), GasError> {
         .map(read)
         .transpose()?
         .unwrap_or_default();
-    let mut options = json!([{"reset": flags.reset}]);
-    // A node of 0.3.0 refuses the field.
-    if !flags.exclude.is_empty() {
-        options[0]["exclude"] = json!(flags.exclude);
-    }
+    let options = json!([{"reset": flags.reset, "exclude": flags.exclude}]);
     let response: Option<Response> = call(&flags.node.url, "cluster_gas", options).await?;
     let Response {
         rows,

@@ -20,10 +20,7 @@ use crate::{
     telemetry::{Format, Printer, Target},
 };
 use base::Base;
-use jsonrpsee::{
-    core::{ClientError, client::ClientT as _},
-    rpc_params,
-};
+use jsonrpsee::core::ClientError;
 use praline_rpc::UNAUTHORIZED;
 use serde_json::{Value, json};
 use std::{
@@ -265,9 +262,7 @@ impl Cluster {
     /// the initial chain spec.
     async fn identity(&self, base: &Base) -> Result<Identity, CliError> {
         let members = self.members().await?;
-        // Earlier versions take no parameter.
-        let plain = async |node: &Node| node.request("cluster_identity", rpc_params![]).await;
-        let identity: Identity = self.work(plain).await?;
+        let identity = self.work(async |node| node.identity(false).await).await?;
         let Err(refusal) = base.check(&identity, &members, &self.url) else {
             return Ok(identity);
         };

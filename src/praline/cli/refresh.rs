@@ -21,12 +21,9 @@ struct Report {
     dropped_blocks: u64,
     dropped_transactions: u64,
     conflicts: Vec<Conflict>,
-    // A node of version 0.4.0 lacks the following fields.
-    #[serde(default)]
     added_blocks: u64,
     hardfork: Option<Change<String>>,
     gas_limit: Option<Change<u64>>,
-    #[serde(default)]
     deployed_on_both_sides: Vec<String>,
 }
 
@@ -49,8 +46,6 @@ struct Conflict {
 pub(super) fn run(flags: &RefreshFlags, printer: &Printer) -> Result<(), CliError> {
     start::block_on(async {
         let url = &flags.node.url;
-        // An earlier version would ignore `keepChanges`, and reset the chain. It lacks this method.
-        call::<serde_json::Value>(url, "chain_list", json!([])).await?;
         let options = json!({"forking": {"blockNumber": flags.block}, "keepChanges": true, "dryRun": flags.dry_run});
         let report: Report = call(url, "anvil_reset", json!([options])).await?;
         printer.text(text(&report));

@@ -229,7 +229,6 @@ async fn add_others(rows: &mut Vec<Row>, url: &str) {
         return;
     };
     let (name, shown) = (first.name.clone(), first.url.clone());
-    // Earlier versions lack the method.
     let all = client::ask(url, client::LONG, all)
         .await
         .unwrap_or_default();
@@ -242,7 +241,7 @@ async fn add_others(rows: &mut Vec<Row>, url: &str) {
                 url: shown.clone(),
                 refuses: false,
                 response: member.status.ok_or_else(|| {
-                    format!("{asked} gets no status from it, so it is down, cut off, or runs an earlier version")
+                    format!("{asked} gets no status from it, so it is down or cut off")
                 }),
             }),
     );

@@ -29,7 +29,7 @@ use ed25519_dalek::Signer as _;
 use parking_lot::Mutex;
 use praline_consensus::{
     BACKUP_SUPERSEDED, ClusterId, ClusterRecord as _, ConsensusConfig, Transport, Workers,
-    member_in,
+    member_in, screened,
 };
 use praline_net::{Executor, LocalPeers, Net, NetConfig, TaskGroup, Tokio};
 use praline_replica::{
@@ -101,7 +101,7 @@ pub(super) async fn assemble(
     check_key(config, me, &data, prepared)?;
     let chain_bytes = config.chains.memory_bytes_max.unwrap_or(u64::MAX);
     prepared.limit_chains(chain_bytes, data.path().is_none());
-    let record = Arc::new(DirRecord::new(config, &data, cluster)?);
+    let record = Arc::new(DirRecord::new(&data, cluster)?);
     let known = record.cluster().filter(|_| opened.is_member());
     let net = start_net(config, me, listeners.peer, process, known).map_err(failed)?;
     record.connect(net.as_ref());
@@ -191,7 +191,7 @@ fn start_transport(
     Arc<dyn Transport>,
 ) {
     let transport: Arc<dyn Transport> = match net {
-        Some(net) => Arc::new(net.clone()),
+        Some(net) => screened::<Tokio>(Arc::new(net.clone()), config.membership()),
         None => Arc::new(NoPeers),
     };
     let (killed, faults) = start_faults(config, member, &transport, environment);

@@ -16,7 +16,7 @@ use praline_chain::{
     Chain,
     archive::Archive,
     block::BlockRecord,
-    command::{Command, Extension, Outcome, Write},
+    command::{Command, Outcome, Write},
     facts::{Certainty, FactKey},
     pruning::KeepHistory,
     refresh::RefreshReport,
@@ -30,42 +30,17 @@ use std::{
 
 /// A member of a cluster, as its RPC server uses it.
 pub trait Backend: Send + Sync + fmt::Debug + 'static {
-    /// Commits and applies a write. `Ok` means that a majority has committed it and this node has applied it. The call
-    /// has a timeout.
-    fn write(&self, write: Write) -> BoxFuture<'_, Result<Outcome, WriteError>>;
-    /// Commits and applies an extension, as [`Self::write`] does. While a member lacks its protocol, and in a backend
-    /// without this method, the writes of [`Command::downgrade`] replace it.
-    fn write_extension(&self, extension: Extension) -> BoxFuture<'_, Result<Outcome, WriteError>> {
-        Box::pin(async move {
-            if let Extension::Intent(_) | Extension::Ruled(_) = extension {
-                return super::fallback::write_steps(
-                    self,
-                    None,
-                    extension.into(),
-                    None,
-                    &[self.status().name],
-                )
-                .await;
-            }
-            let command = Command::Extension(extension);
-            let refused = || command.requirement().rejection(&[self.status().name]);
-            let mut outcome = Outcome::Done;
-            for write in command.downgrade().ok_or_else(refused)? {
-                outcome = self.write(write).await?;
-            }
-            Ok(outcome)
-        })
-    }
-    /// Commits a command as [`Self::write`] does, once for all members that are given it under the same id.
-    fn write_once(
+    /// Commits and applies a command. `Ok` means that a majority has committed it and this node has
+    /// applied it. With a `request`, it happens once for all members that are given that id. The
+    /// call has a timeout.
+    fn submit(
         &self,
         command: Command,
-        _request: RequestId,
-    ) -> BoxFuture<'_, Result<Outcome, WriteError>> {
-        match command {
-            Command::Write(write) => self.write(write),
-            Command::Extension(extension) => self.write_extension(extension),
-        }
+        request: Option<RequestId>,
+    ) -> BoxFuture<'_, Result<Outcome, WriteError>>;
+    /// Submits a write without an id.
+    fn write(&self, write: Write) -> BoxFuture<'_, Result<Outcome, WriteError>> {
+        self.submit(write.into(), None)
     }
     /// Returns the chain, at least as new as everything acknowledged before the call. With `reads = "local"`, this is
     /// the local head. The call has a time limit.
@@ -145,10 +120,6 @@ pub trait Backend: Send + Sync + fmt::Debug + 'static {
     /// Begins to collect the failed transactions that this node applies, if the backend can.
     fn watch_failures(&self) -> Option<Arc<crate::failure_watch::FailureWatch>> {
         None
-    }
-    /// Returns whether a member runs a version from before this protocol.
-    fn has_member_before(&self, _protocol: u32) -> BoxFuture<'_, bool> {
-        Box::pin(async { false })
     }
     /// Sends a message to the observer of another member, which first applies what this one has. The response is
     /// empty if the member has no observer, and `None` if it does not respond within `limit`.

@@ -125,7 +125,7 @@ impl Replica {
     }
 
     pub(crate) async fn write_policy(&self, change: PolicyChange) -> Result<(), WriteError> {
-        self.write_extension(Extension::Policy(Arc::new(change)))
+        self.submit(Extension::Policy(Arc::new(change)).into(), None)
             .await
             .map(drop)
     }

@@ -92,12 +92,7 @@ impl Chains {
                 token: token.to_owned(),
             });
             for change in default.into_iter().chain(creator) {
-                // Beside an older member, the chain keeps the default of this moment, and has no known creator.
-                if let Err(error @ WriteError::Unavailable(_)) =
-                    self.main.write_policy(change).await
-                {
-                    return Err(error.into());
-                }
+                self.main.write_policy(change).await?;
             }
             let at_ms = expiry::after_use(environment.now_ms(), ttl_ms);
             Ok(self.change(CatalogueChange::Publish(number, at_ms)).await?)
@@ -219,12 +214,18 @@ impl Chains {
         let main = self.main.local();
         if let Some(accounts) = main.appendix().random_accounts.clone() {
             chain
-                .write_extension(Extension::Identity(Identity::Accounts(accounts)))
+                .submit(
+                    Extension::Identity(Identity::Accounts(accounts)).into(),
+                    None,
+                )
                 .await?;
         }
         if main.appendix().block_rules != BlockRules::default() {
             chain
-                .write_extension(Extension::SetBlockRules(main.appendix().block_rules))
+                .submit(
+                    Extension::SetBlockRules(main.appendix().block_rules).into(),
+                    None,
+                )
                 .await?;
         }
         let Some((dump, _)) = &new.copied else {

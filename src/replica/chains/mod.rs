@@ -234,7 +234,7 @@ impl Chains {
         // The leader mines the missed blocks before any write. If this write fails, the client's
         // own request reports the reason.
         let notice = Extension::Notice(Bytes::new());
-        drop(replica.write_extension(notice).await);
+        drop(replica.submit(notice.into(), None).await);
 
         // The mark is set only now, so that requests which arrive meanwhile wait as well.
         *chain.marks.caught_up_ms.lock() = Some(self.main.0.environment.monotonic_ms());
@@ -400,7 +400,8 @@ impl Chains {
             return Ok(false);
         };
         let deletion = Extension::Catalogue(Arc::new(CatalogueChange::Delete(number)));
-        Ok(main.write_extension(deletion).await? != praline_chain::command::Outcome::Flag(false))
+        Ok(main.submit(deletion.into(), None).await?
+            != praline_chain::command::Outcome::Flag(false))
     }
 
     /// Returns the chain whose log has the names.
@@ -410,7 +411,7 @@ impl Chains {
 
     async fn change(&self, change: CatalogueChange) -> Result<(), WriteError> {
         let extension = Extension::Catalogue(Arc::new(change));
-        self.main.write_extension(extension).await.map(drop)
+        self.main.submit(extension.into(), None).await.map(drop)
     }
 
     /// Returns the points of several chains after one entry of the log. `None` stands for the main chain.

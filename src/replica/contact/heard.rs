@@ -18,7 +18,7 @@ pub(crate) struct Pulse {
     pub(super) now_ms: u64,
     /// Its leader, and the age of the last contact through that leader with a majority.
     pub(super) served: Option<(MemberId, u64)>,
-    /// The memory of its process. It travels behind the pulse, where versions up to 0.5.0 ignore it.
+    /// The memory of its process. It travels behind the pulse.
     #[serde(skip)]
     pub(super) memory: Option<crate::environment::MemoryUse>,
 }
@@ -28,8 +28,6 @@ struct Response {
     at_ms: u64,
     /// Its leader, and the time of that contact.
     served: Option<(MemberId, u64)>,
-    /// Whether it runs 0.3.0 or earlier, and has no pulse.
-    is_older: bool,
 }
 
 /// Why a node is cut off.
@@ -49,23 +47,12 @@ pub(super) struct Heard {
 }
 
 impl Heard {
-    pub(super) fn record(&mut self, member: MemberId, pulse: Option<Pulse>) {
-        let (at_ms, served) = (self.now_ms, pulse.and_then(|pulse| pulse.served));
-        let served = served.map(|(leader, age_ms)| (leader, at_ms.saturating_sub(age_ms)));
-        self.responses.insert(
-            member,
-            Response {
-                at_ms,
-                served,
-                is_older: pulse.is_none(),
-            },
-        );
-    }
-
-    pub(super) fn is_older(&self, member: MemberId) -> bool {
-        self.responses
-            .get(&member)
-            .is_some_and(|response| response.is_older)
+    pub(super) fn record(&mut self, member: MemberId, pulse: Pulse) {
+        let at_ms = self.now_ms;
+        let served = pulse
+            .served
+            .map(|(leader, age_ms)| (leader, at_ms.saturating_sub(age_ms)));
+        self.responses.insert(member, Response { at_ms, served });
     }
 
     fn hears(&self, member: MemberId) -> bool {
@@ -102,9 +89,7 @@ impl Heard {
         }
         let response = self.responses.get(&leader)?;
         let served = response.served.filter(|(by, _)| *by == leader);
-        served
-            .map(|(_, at_ms)| at_ms)
-            .or(response.is_older.then_some(response.at_ms))
+        served.map(|(_, at_ms)| at_ms)
     }
 
     pub(super) fn cut(
@@ -148,12 +133,10 @@ mod tests {
     /// Returns the verdict of member 1 among `count`, when it has heard only these for two seconds, with their leaders.
     fn cut(count: u64, leader: Option<u64>, speaking: &[(u64, Option<(u64, u64)>)]) -> Option<Cut> {
         let mut heard = Heard::default();
-        let pulse = |served| {
-            Some(Pulse {
-                memory: None,
-                now_ms: 0,
-                served,
-            })
+        let pulse = |served| Pulse {
+            memory: None,
+            now_ms: 0,
+            served,
         };
         (2..=count).for_each(|id| heard.record(id, pulse(Some((2, 0)))));
         heard.now_ms = 2_000;

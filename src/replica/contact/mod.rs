@@ -27,9 +27,6 @@ const PERIOD_MS: u64 = 250;
 /// The period during the first second, while there is no contact yet.
 const FIRST_PERIOD_MS: u64 = 25;
 const REQUEST_LIMIT: Duration = Duration::from_secs(1);
-/// The time between two requests to a member without a pulse. The oldest versions log each as a warning.
-const OLDER_PERIOD_MS: u64 = 10_000;
-
 /// Why a node cannot serve the chain.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Isolation {
@@ -72,7 +69,7 @@ impl State {
 }
 
 /// A member, the monotonic time at which it was asked, and its response.
-type Asked = (MemberId, u64, Option<Option<Pulse>>);
+type Asked = (MemberId, u64, Option<Pulse>);
 
 impl Contact {
     /// Starts to ask. Also returns the environment with the cluster's time.
@@ -116,7 +113,7 @@ impl Contact {
     /// Describes a running member that is short of memory.
     pub(crate) fn memory_shortage(&self) -> Option<String> {
         let full = self.state.lock().short_of_memory.clone();
-        let (id, memory) = full.into_iter().find(|(id, _)| self.hears(*id).0)?;
+        let (id, memory) = full.into_iter().find(|(id, _)| self.hears(*id))?;
         Some(format!(
             "{} is short of memory: {memory}",
             self.members.name(id)
@@ -138,14 +135,9 @@ impl Contact {
         self.state.lock().has_begun
     }
 
-    /// Returns whether a member responds, and whether it runs 0.3.0 or earlier.
-    pub(crate) fn hears(&self, member: MemberId) -> (bool, bool) {
-        let is_reachable = self.members.log.reachable(member);
-        let state = self.state.lock();
-        (
-            is_reachable && !state.mute.contains(&member),
-            state.heard.is_older(member),
-        )
+    /// Returns whether a member responds.
+    pub(crate) fn hears(&self, member: MemberId) -> bool {
+        self.members.log.reachable(member) && !self.state.lock().mute.contains(&member)
     }
 
     /// Returns by how much each known clock is ahead of the cluster's time, milliseconds.
@@ -168,10 +160,8 @@ impl Contact {
     pub(crate) async fn compare_clocks(&self) {
         let (own, voters) = (self.members.log.id(), self.members.membership().voters);
         let is_compared = || {
-            let (offsets, state) = (self.clock_offsets(), self.state.lock());
-            let known = voters
-                .iter()
-                .filter(|id| offsets.contains_key(id) || state.heard.is_older(**id));
+            let offsets = self.clock_offsets();
+            let known = voters.iter().filter(|id| offsets.contains_key(id));
             known.count() >= majority(voters.len())
         };
         if is_compared() {
@@ -193,7 +183,7 @@ impl Contact {
         response.is_some()
     }
 
-    /// Sends a request that earlier versions serve, too. This version adds its pulse to the response.
+    /// Asks for a member's pulse, which follows the response to this request.
     fn ask(&self, member: MemberId, limit: Duration) -> BoxFuture<'static, Asked> {
         let request = message::encode(&Request::Applied {
             index: 0,
@@ -226,15 +216,12 @@ impl Contact {
         state.advance(now_ms);
         state.heard.record(member, pulse);
         state.mute.remove(&member);
-        match pulse
-            .and_then(|pulse| pulse.memory)
-            .filter(MemoryUse::is_full)
-        {
+        match pulse.memory.filter(MemoryUse::is_full) {
             Some(memory) => state.short_of_memory.insert(member, memory),
             None => state.short_of_memory.remove(&member),
         };
         // After a longer time, this process may have been suspended.
-        if let Some(pulse) = pulse.filter(|_| now_ms - asked_ms <= SILENCE_MS) {
+        if now_ms - asked_ms <= SILENCE_MS {
             let base_ms = clocks::base(pulse.now_ms, asked_ms.midpoint(now_ms));
             let votes = state.membership.voters.contains(&member);
             self.clocks.set(member, Clock { base_ms, votes });
@@ -315,12 +302,11 @@ impl Contact {
 /// Asks until the member ends. The reference is weak, because a killed member must release its files.
 async fn run(weak: Weak<Contact>) -> Option<()> {
     let mut asked = FuturesUnordered::new();
-    // The monotonic time before which a member is not asked again.
-    let mut pauses = BTreeMap::<MemberId, u64>::new();
+    let mut awaited = BTreeSet::new();
     loop {
         let contact = weak.upgrade()?;
         let (log, machine) = (&contact.members.log, &contact.members.environment);
-        let (membership, now_ms) = (contact.members.membership(), machine.monotonic_ms());
+        let membership = contact.members.membership();
         contact
             .clocks
             .retain(|id| membership.members.contains_key(id));
@@ -332,19 +318,9 @@ async fn run(weak: Weak<Contact>) -> Option<()> {
             .collect();
         contact.state.lock().membership = membership;
         for member in others {
-            let pause = pauses.entry(member).or_default();
-            let (is_reachable, is_older) = (log.reachable(member), contact.hears(member).1);
-            if !is_reachable {
+            if !log.reachable(member) {
                 contact.state.lock().mute.remove(&member);
-            }
-            if is_older && is_reachable {
-                contact.state.lock().heard.record(member, None);
-            } else if *pause < u64::MAX {
-                // An upgrade ends the connection.
-                *pause = 0;
-            }
-            if is_reachable && *pause <= now_ms {
-                *pause = u64::MAX;
+            } else if awaited.insert(member) {
                 asked.push(contact.ask(member, REQUEST_LIMIT));
             }
         }
@@ -360,8 +336,7 @@ async fn run(weak: Weak<Contact>) -> Option<()> {
         loop {
             futures::select_biased! {
                 response = asked.select_next_some() => {
-                    let is_older = matches!(response.2, Some(None));
-                    pauses.insert(response.0, if is_older { response.1 + OLDER_PERIOD_MS } else { 0 });
+                    awaited.remove(&response.0);
                     weak.upgrade()?.record(response);
                 }
                 () = timer => break,
@@ -370,21 +345,13 @@ async fn run(weak: Weak<Contact>) -> Option<()> {
     }
 }
 
-/// Reads the response to a heartbeat. The inner `None` stands for a version that sends no pulse.
-#[allow(
-    clippy::option_option,
-    reason = "the outer one says whether the member has responded"
-)]
-fn read_pulse(bytes: &[u8]) -> Option<Option<Pulse>> {
-    let Ok(((_, pulse), memory)) =
-        message::decode_with::<(Response, Option<Pulse>), Option<MemoryUse>>(bytes)
-    else {
-        return message::decode::<Response>(bytes).ok().map(|_| None);
-    };
-
+/// Reads the response to a heartbeat.
+fn read_pulse(bytes: &[u8]) -> Option<Pulse> {
+    let ((_, pulse), memory) =
+        message::decode_with::<(Response, Option<Pulse>), Option<MemoryUse>>(bytes).ok()?;
     let largest = message::decode_with::<(Response, Option<Pulse>, Option<MemoryUse>), _>(bytes)
         .ok()
         .and_then(|(_, largest)| largest);
     let memory = memory.map(|memory| MemoryUse { largest, ..memory });
-    Some(pulse.map(|pulse| Pulse { memory, ..pulse }))
+    pulse.map(|pulse| Pulse { memory, ..pulse })
 }

@@ -19,12 +19,13 @@ use praline_chain::{
     Chain,
     archive::Archive,
     block::BlockRecord,
-    command::{Extension, Outcome, Write},
+    command::{Command, Outcome},
     facts::{Certainty, FactKey},
     refresh::RefreshReport,
 };
 use praline_consensus::{MemberChange, MembershipError};
 use praline_types::MemberId;
+use praline_types::RequestId;
 use std::{
     collections::VecDeque,
     pin::pin,
@@ -68,12 +69,12 @@ impl LaggingBackend {
 }
 
 impl Backend for LaggingBackend {
-    fn write(&self, write: Write) -> BoxFuture<'_, Result<Outcome, WriteError>> {
-        self.inner.write(write)
-    }
-
-    fn write_extension(&self, extension: Extension) -> BoxFuture<'_, Result<Outcome, WriteError>> {
-        self.inner.write_extension(extension)
+    fn submit(
+        &self,
+        command: Command,
+        request: Option<RequestId>,
+    ) -> BoxFuture<'_, Result<Outcome, WriteError>> {
+        self.inner.submit(command, request)
     }
 
     fn read(&self) -> BoxFuture<'_, Result<Arc<Chain>, ReadError>> {
@@ -134,7 +135,7 @@ impl Backend for LaggingBackend {
     fn fork_once(
         &self,
         target: ForkTarget,
-        request: praline_types::RequestId,
+        request: RequestId,
     ) -> BoxFuture<'_, Result<(), WriteError>> {
         self.inner.fork_once(target, request)
     }
@@ -142,7 +143,7 @@ impl Backend for LaggingBackend {
     fn refresh_once(
         &self,
         block: Option<String>,
-        request: praline_types::RequestId,
+        request: RequestId,
     ) -> BoxFuture<'_, Result<RefreshReport, WriteError>> {
         self.inner.refresh_once(block, request)
     }
@@ -179,10 +180,6 @@ impl Backend for LaggingBackend {
         self.inner.watch_failures()
     }
 
-    fn has_member_before(&self, protocol: u32) -> BoxFuture<'_, bool> {
-        self.inner.has_member_before(protocol)
-    }
-
     fn ask_observer(
         &self,
         member: MemberId,
@@ -194,14 +191,6 @@ impl Backend for LaggingBackend {
 
     fn after_each_event(&self, hook: EventHook) {
         self.inner.after_each_event(hook);
-    }
-
-    fn write_once(
-        &self,
-        command: praline_chain::command::Command,
-        request: praline_types::RequestId,
-    ) -> BoxFuture<'_, Result<Outcome, WriteError>> {
-        self.inner.write_once(command, request)
     }
 
     fn peers(&self) -> Option<crate::peers::Peers> {

@@ -179,6 +179,10 @@ impl Transport for FaultyTransport {
         !self.faults.is_cut(id) && self.inner.is_stopped(id)
     }
 
+    fn outdated(&self) -> Vec<String> {
+        self.inner.outdated()
+    }
+
     fn connect_members(&self, members: &BTreeMap<MemberId, Member>) {
         self.inner.connect_members(members);
     }

@@ -1,7 +1,6 @@
 //! Defines the replicated log and the peers without type parameters.
 
 pub(crate) mod raft;
-pub(crate) mod versions;
 
 use alloy::primitives::{B256, Bytes};
 use futures::future::BoxFuture;
@@ -98,10 +97,6 @@ pub trait ReplicatedLog: Send + Sync + fmt::Debug + 'static {
         _again: bool,
     ) -> BoxFuture<'static, Result<MemberId, MembershipError>> {
         Box::pin(std::future::ready(Err(MembershipError::Alone)))
-    }
-    /// Returns the members that are known to run release 9bdc5ad, which announces no protocol.
-    fn older_members(&self) -> BoxFuture<'static, Vec<MemberId>> {
-        self.members_before(1)
     }
     /// Returns the members that are known to announce a lower protocol than this one.
     fn members_before(&self, _protocol: u32) -> BoxFuture<'static, Vec<MemberId>> {

@@ -1,7 +1,7 @@
 //! Gives each chain of a member the settings that are in force; see [`praline_chain::policy`].
 //!
 //! These are the settings in the log, with the edits of this member's config on top until the log has them, too. So a
-//! member that leads at once after a restart, or beside an older version, follows its config.
+//! member that leads at once after a restart follows its config.
 
 mod in_force;
 

@@ -240,7 +240,6 @@ impl Committer {
     async fn provide(&mut self, need: Need) -> Result<(), Refusal> {
         match need {
             Need::FewerInFlight(count) => self.wait_for_fewer_than(count).await,
-            Need::Versions(protocol) => self.notes.versions.ask(&self.node, protocol).await,
             Need::Entry(extension) => self.propose((*extension).into()).await?,
             Need::Cheat(cheat) => self.propose(Body::Cheat(*cheat).into()).await?,
         }

@@ -14,7 +14,6 @@
 mod commit;
 mod drafts;
 mod lead;
-mod older;
 mod panics;
 mod plan;
 mod refusals;

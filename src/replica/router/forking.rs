@@ -89,7 +89,6 @@ impl Router {
                 let report = block_in_place(|| self.shared.head().try_refresh(&refresh))?;
                 let command = Command::Extension(Extension::RefreshOnward(Arc::clone(&refresh)));
                 if !is_dry {
-                    self.readable(command.clone()).await?;
                     self.attempt(&attempts, &command).await?;
                 }
                 Ok(report)
@@ -167,11 +166,7 @@ impl Router {
 
     /// Commits a fork. After an error, this node's chain shows whether it happened, unless there is no leader.
     async fn fork_with(&self, attempts: &Attempts, write: Write) -> Result<(), WriteError> {
-        let mut forked = Ok(());
-        // The older form of a fork is one fork, too.
-        for command in self.readable(write.into()).await? {
-            forked = self.attempt(attempts, &command).await.map(drop);
-        }
+        let forked = self.attempt(attempts, &write.into()).await.map(drop);
         if matches!(&forked, Err(WriteError::Unavailable(unavailable)) if unavailable.may_happen) {
             let _ = self.caught_up().await;
             let head = self.shared.head();

@@ -17,7 +17,7 @@ use crate::{
     certificate::collect::Certifier,
     environment::Environment,
     fetcher::{self, Fetcher},
-    log::{ReplicatedLog, versions},
+    log::ReplicatedLog,
     members::Members,
     message::{self, Request, Response, Submitted},
     pace::Pace,
@@ -111,7 +111,7 @@ impl Router {
             .await
     }
 
-    /// Commits a write under a given id; see [`crate::api::Backend::write_once`].
+    /// Commits a write under a given id; see [`crate::api::Backend::submit`].
     pub(super) async fn write_once(
         &self,
         command: Command,
@@ -142,17 +142,9 @@ impl Router {
         request: Option<RequestId>,
         note: &str,
     ) -> Result<Outcome, WriteError> {
-        let commands = self.readable(command).await?;
-        let mut outcome = Outcome::Done;
-        for (index, command) in commands.iter().enumerate() {
-            let id = match request {
-                None => self.environment.request_id(),
-                Some(request) if index + 1 == commands.len() => request,
-                Some(request) => praline_chain::memo::part_of(request, index),
-            };
-            outcome = self.commit(command, id, note).await?;
-        }
-        Ok(outcome)
+        self.check_versions(&command).await?;
+        let id = request.unwrap_or_else(|| self.environment.request_id());
+        self.commit(&command, id, note).await
     }
 
     /// Commits a command that all members understand.
@@ -286,10 +278,8 @@ impl Router {
         };
         self.shared.has_failed_fetch.store(lists.is_err(), Relaxed);
         for write in fetcher::writes(lists?) {
-            for command in self.readable(write.into()).await? {
-                let attempts = Attempts::new(self.environment.request_id());
-                self.attempt(&attempts, &command).await?;
-            }
+            let attempts = Attempts::new(self.environment.request_id());
+            self.attempt(&attempts, &write.into()).await?;
         }
         Ok(())
     }
@@ -298,7 +288,7 @@ impl Router {
     async fn attempt(&self, attempts: &Attempts, command: &Command) -> Result<Outcome, WriteError> {
         let request = attempts.request;
         let now_ms = self.environment.monotonic_ms();
-        let command = match self.prepared_again(command, &attempts.estimate).await {
+        let command = match self.prepared_command(command, &attempts.estimate).await {
             Ok(command) => Arc::new(command),
             // An earlier attempt may have taken effect, and so caused this error.
             Err(error) if attempts.may_happen() && !lacks_facts(&error) => {
@@ -395,9 +385,21 @@ impl Router {
         }
     }
 
-    /// Returns the command in a form that all members understand.
-    async fn readable(&self, command: Command) -> Result<Vec<Command>, Rejection> {
-        versions::readable(&*self.log, command, |id| self.members.name(id)).await
+    /// Refuses a command that a member is known not to understand.
+    async fn check_versions(&self, command: &Command) -> Result<(), Rejection> {
+        let requirement = command.requirement();
+        let Some(protocol) = requirement.protocol() else {
+            return Ok(());
+        };
+        let outdated = self.log.members_before(protocol).await;
+        if outdated.is_empty() {
+            return Ok(());
+        }
+        let names: Vec<_> = outdated
+            .into_iter()
+            .map(|id| self.members.name(id))
+            .collect();
+        Err(requirement.rejection(&names))
     }
 
     /// Returns the leader that has the write, if a majority confirms it.

@@ -5,9 +5,6 @@ use crate::message::{self, Request, Response};
 use praline_types::{LogIndex, MemberId};
 use std::time::Duration;
 
-/// The first protocol whose members read these messages.
-const PROTOCOL: u32 = 3;
-
 impl Router {
     /// See [`crate::api::Backend::ask_observer`].
     pub(crate) async fn ask_observer(
@@ -18,9 +15,6 @@ impl Router {
     ) -> Option<String> {
         if !self.log.reachable(member) {
             return None;
-        }
-        if self.log.members_before(PROTOCOL).await.contains(&member) {
-            return Some(String::new());
         }
         let request = Request::Observer {
             message,

@@ -45,17 +45,9 @@ impl Drop for CancelOnDrop {
     }
 }
 
-/// The first protocol whose leader gives a transaction the configured default price.
-const PRICING_PROTOCOL: u32 = 7;
-
 impl Router {
     /// Prepares a command for the leader. A delayed transaction is prepared like any other.
-    pub(crate) async fn prepared_command(&self, command: &Command) -> Result<Command, WriteError> {
-        self.prepared_again(command, &EstimateRetry::default())
-            .await
-    }
-
-    pub(super) async fn prepared_again(
+    pub(super) async fn prepared_command(
         &self,
         command: &Command,
         retry: &EstimateRetry,
@@ -63,15 +55,6 @@ impl Router {
         let (mut plain, rules) = (command.without_rules(), command.rules());
         if let Some(write) = plain.transaction_mut() {
             *write = self.prepared(write, rules, retry).await?;
-            if let Write::Unsigned(request) | Write::Permitted { request, .. } = write
-                && request.fee_cap().is_none()
-                && self.shared.head().chosen_gas_price().is_some()
-                && !self.log.members_before(PRICING_PROTOCOL).await.is_empty()
-            {
-                self.shared
-                    .head()
-                    .fill_price(request, rules, self.environment.now_ms());
-            }
         }
         Ok(plain.with_rules(rules.to_vec()))
     }
@@ -82,11 +65,11 @@ impl Router {
         command: &Command,
         retry: &mut EstimateRetry,
     ) -> bool {
-        if retry.skips_refinements || self.prepared_again(command, retry).await.is_ok() {
+        if retry.skips_refinements || self.prepared_command(command, retry).await.is_ok() {
             return false;
         }
         retry.skips_refinements = true;
-        self.prepared_again(command, retry).await.is_ok()
+        self.prepared_command(command, retry).await.is_ok()
     }
 
     /// Prepares a write for the leader. This node may be behind. So estimates, and refusals by this node's state, need

@@ -70,7 +70,7 @@ async fn pool_and_snapshots_count_and_can_be_freed_at_the_limit() {
     snapshot().await.unwrap();
     assert!(snapshot().await.is_err());
     let drop_all = Extension::DropSnapshots { first: 0, last: 9 };
-    branch.write_extension(drop_all).await.unwrap();
+    branch.submit(drop_all.into(), None).await.unwrap();
     assert!(handle.bytes() < 8 << 10);
 }
 

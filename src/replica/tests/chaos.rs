@@ -26,7 +26,7 @@ impl ChaosUrl for Journal {
 
 async fn order(cluster: &TestCluster, step: ChaosStep) -> Result<Outcome, WriteError> {
     let node = cluster.node(URL.node);
-    node.write_extension(Extension::Chaos(step)).await
+    node.submit(Extension::Chaos(step).into(), None).await
 }
 
 fn plan() -> ChaosStep {
@@ -118,20 +118,4 @@ async fn a_range_stops_for_a_delayed_transaction() {
     assert!(drawn.contains(&501) && !drawn.contains(&400), "{drawn:?}");
     assert_eq!(drawn.last(), Some(&1_000_000));
     assert_eq!(received(&cluster, 2), U256::from(1));
-}
-
-#[tokio::test]
-async fn an_older_member_gets_the_older_reorg_and_no_plan() {
-    let cluster = cluster();
-    cluster.set_protocol(&[3], 2);
-    let refused = order(&cluster, plan()).await.unwrap_err().to_string();
-    assert!(refused.contains("upgrade all members"), "{refused}");
-    cluster.node(1).write(mine(1)).await.unwrap();
-    let (depth, transactions) = (1, Vec::new());
-    let reorg = Write::Reorg {
-        depth,
-        transactions,
-    };
-    cluster.node(1).write(reorg).await.unwrap();
-    assert!(matches!(cluster.last_entry().body, Body::Rewind { .. }));
 }

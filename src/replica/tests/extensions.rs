@@ -21,8 +21,7 @@ fn set_then_add() -> Extension {
 async fn an_extension_is_one_entry_that_all_members_apply() {
     for node in [1, 2] {
         let cluster = cluster();
-        cluster.set_protocol(&[3], 3);
-        let outcome = cluster.node(node).write_extension(set_then_add()).await;
+        let outcome = cluster.node(node).submit(set_then_add().into(), None).await;
         assert_eq!(outcome.unwrap(), Outcome::Done);
         assert_eq!(cluster.entries(), 1);
         for member in 1..=3 {
@@ -35,19 +34,18 @@ async fn an_extension_is_one_entry_that_all_members_apply() {
 }
 
 #[tokio::test]
-async fn an_older_member_gets_the_writes_that_replace_an_extension() {
-    for protocol in 0..3 {
-        let cluster = cluster();
-        cluster.set_protocol(&[3], protocol);
-        cluster
-            .node(2)
-            .write_extension(set_then_add())
-            .await
-            .unwrap();
-        assert_eq!(cluster.entries(), 2);
-        assert_eq!(cluster.last_entry().body, Body::Cheat(add(U256::from(2))));
-        assert_eq!(received(&cluster, 3), U256::from(7));
-    }
+async fn only_what_an_older_member_lacks_is_refused() {
+    let cluster = cluster();
+    cluster.set_protocol(&[3], 7);
+    let node = cluster.node(2);
+    let newer = node.submit(Extension::ResumeToken("a".into()).into(), None);
+    let refusal = newer.await.unwrap_err().to_string();
+    assert!(
+        refusal.contains("cannot resume a token: upgrade"),
+        "{refusal}"
+    );
+    assert_eq!(cluster.entries(), 0);
+    node.submit(set_then_add().into(), None).await.unwrap();
 }
 
 #[tokio::test]
@@ -60,7 +58,7 @@ async fn a_refused_extension_changes_nothing() {
         let extension = Extension::AccountCheats(vec![add(U256::from(1)), last]);
         let error = cluster
             .node(2)
-            .write_extension(extension)
+            .submit(extension.into(), None)
             .await
             .unwrap_err();
         assert!(error.to_string().contains(reason), "{error}");
@@ -74,7 +72,11 @@ async fn an_extension_takes_effect_once_whatever_happens_to_its_entry() {
         let cluster = cluster();
         cluster.break_next(fault);
         let extension = Extension::AccountCheats(vec![add(U256::from(1)), add(U256::from(2))]);
-        cluster.node(2).write_extension(extension).await.unwrap();
+        cluster
+            .node(2)
+            .submit(extension.into(), None)
+            .await
+            .unwrap();
         assert_eq!(received(&cluster, 2), U256::from(3), "{fault:?}");
     }
 }

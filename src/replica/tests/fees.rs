@@ -80,28 +80,24 @@ async fn a_transaction_that_no_base_fee_admits_costs_no_block_and_has_a_reason()
 }
 
 #[tokio::test]
-async fn a_base_fee_of_zero_stays_unless_a_member_is_older() {
-    for (protocol, base_fee) in [(3, 0), (2, 1)] {
-        let cluster = TestCluster::new(&small_blocks(0).into(), TIMEOUT_MS);
-        cluster.set_protocol(&[3], protocol);
-        cluster.node(2).write(burn(&cluster, 0, 0)).await.unwrap();
-        assert_eq!(cluster.node(3).local().next_base_fee(), base_fee);
-        assert_one_chain(&cluster);
-    }
+async fn a_base_fee_of_zero_stays() {
+    let cluster = TestCluster::new(&small_blocks(0).into(), TIMEOUT_MS);
+    cluster.node(2).write(burn(&cluster, 0, 0)).await.unwrap();
+    assert_eq!(cluster.node(3).local().next_base_fee(), 0);
+    assert_one_chain(&cluster);
 }
 
 #[tokio::test]
-async fn a_range_shares_its_second_unless_a_member_is_older() {
-    for (protocol, seconds) in [(3, 0..1), (2, 900..1001)] {
-        let cluster = cluster();
-        cluster.set_protocol(&[3], protocol);
-        let cheat = Cheat::SetBlockTimestampInterval { seconds: Some(0) };
-        cluster.node(2).write(Write::Cheat(cheat)).await.unwrap();
-        cluster.node(2).write(mine(1000)).await.unwrap();
-        let chain = cluster.node(3).local();
-        let passed = chain.head().header.timestamp - chain.spec().genesis.timestamp;
-        assert_eq!(chain.head().header.number, 1000);
-        assert!(seconds.contains(&passed), "{passed}");
-        assert_one_chain(&cluster);
-    }
+async fn a_range_shares_its_second() {
+    let cluster = cluster();
+    let cheat = Cheat::SetBlockTimestampInterval { seconds: Some(0) };
+    cluster.node(2).write(Write::Cheat(cheat)).await.unwrap();
+    cluster.node(2).write(mine(1000)).await.unwrap();
+    let chain = cluster.node(3).local();
+    assert_eq!(chain.head().header.number, 1000);
+    assert_eq!(
+        chain.head().header.timestamp,
+        chain.spec().genesis.timestamp
+    );
+    assert_one_chain(&cluster);
 }

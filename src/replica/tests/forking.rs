@@ -140,7 +140,7 @@ async fn an_extension_gets_the_facts_of_all_its_accounts_in_one_round() {
     let amount = U256::from(7);
     let cheats = addresses.map(|address| Cheat::AddBalance { address, amount });
     let extension = Extension::AccountCheats(cheats.to_vec());
-    node.write_extension(extension).await.unwrap();
+    node.submit(extension.into(), None).await.unwrap();
     assert_eq!(cluster.entries(), before + 2, "the facts and the extension");
     for address in addresses {
         let account = cluster.node(3).local().state().account(address).unwrap();

@@ -14,7 +14,7 @@ async fn assert_each_step_happens_once(cluster: &TestCluster) {
     for node in [3, 2] {
         let written = cluster
             .node(node)
-            .write_once(gift_with_block(), praline_types::RequestId([9; 16]));
+            .submit(gift_with_block(), Some(praline_types::RequestId([9; 16])));
         assert_eq!(written.await.unwrap(), Outcome::Mined { first: 1, last: 1 });
         assert_eq!(received(cluster, node), U256::from(5));
         assert_eq!(cluster.node(node).local().head().header.number, 1);
@@ -36,13 +36,6 @@ async fn the_next_leader_continues_at_the_right_step() {
 }
 
 #[tokio::test]
-async fn the_receiving_node_takes_the_steps_for_an_older_leader() {
-    let cluster = cluster();
-    cluster.set_protocol(&[1], 6);
-    assert_each_step_happens_once(&cluster).await;
-}
-
-#[tokio::test]
 async fn nothing_follows_a_refused_step() {
     let (cluster, address, balance) = (cluster(), to(), U256::MAX);
     let node = cluster.node(2);
@@ -50,7 +43,7 @@ async fn nothing_follows_a_refused_step() {
         .await
         .unwrap();
     let refused = node
-        .write_once(gift_with_block(), praline_types::RequestId([9; 16]))
+        .submit(gift_with_block(), Some(praline_types::RequestId([9; 16])))
         .await;
     assert!(refused.unwrap_err().to_string().contains("overflow"));
     assert_eq!(node.local().head().header.number, 0);

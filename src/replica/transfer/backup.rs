@@ -1,7 +1,7 @@
 //! Writes and reads backups: a chain as one stream of bytes for `praline backup`, `restore`, `replay` and `verify`.
 //!
 //! ```text
-//! "PRALINE BACKUP 1\n", or 2, 3 or 4 for a chain of which version 0.2.0, 0.3.0 or 0.4.0 would lose a part
+//! "PRALINE BACKUP 4\n"; earlier versions wrote 1, 2 or 3
 //! frame: the manifest, JSON on one line: the chain spec, its head, the log index
 //! frames: the archive's canonical snapshot (see `chain::archive`), pieces of at most 1 MiB, each with its own checksum
 //! frame of length 0
@@ -22,7 +22,7 @@ use crate::snapshot::{StartError, WireStored, load};
 use alloy::primitives::{B256, Keccak256};
 use praline_chain::{
     Chain, CheckpointError, CheckpointSummary,
-    appendix::{Appendix, identity::Instance},
+    appendix::identity::Instance,
     archive::{Archive, ArchiveSnapshot, Nest, StoreError},
     catalogue::Catalogue,
     spec::ChainSpec,
@@ -38,10 +38,10 @@ use std::{
     sync::Arc,
 };
 
-const MAGIC: &[u8; 17] = b"PRALINE BACKUP 1\n";
-const MAGIC_2: &[u8; 17] = b"PRALINE BACKUP 2\n";
-const MAGIC_3: &[u8; 17] = b"PRALINE BACKUP 3\n";
-const MAGIC_4: &[u8; 17] = b"PRALINE BACKUP 4\n";
+const MAGIC: &[u8; 17] = b"PRALINE BACKUP 4\n";
+const OLDEST_MAGIC: &[u8; 17] = b"PRALINE BACKUP 1\n";
+/// The oldest backups that may hold named chains.
+const MAGIC_WITH_CHAINS: &[u8; 17] = b"PRALINE BACKUP 3\n";
 /// The magic bytes of a backup of any version.
 pub const FILE_BEGINNING: &[u8; 14] = b"PRALINE BACKUP";
 const HASH_BYTES: usize = 32;
@@ -117,24 +117,9 @@ pub fn public_rules(spec: &ChainSpec) -> ChainSpec {
 
 /// Returns a backup in chunks. It has all entries applied before this call. `spec` is the configured chain spec, also
 /// on a fork.
+///
+/// With the id of the chain's cluster, a restored chain keeps its [instance id](Chain::instance_id).
 pub fn backup(
-    archive: &Archive,
-    spec: &ChainSpec,
-) -> Result<impl Iterator<Item = io::Result<Vec<u8>>> + Send + use<>, BackupError> {
-    backup_of_cluster(archive, spec, None)
-}
-
-/// Does the same. With the id of the chain's cluster, a restored chain keeps its [instance id](Chain::instance_id).
-pub fn backup_of_cluster(
-    archive: &Archive,
-    spec: &ChainSpec,
-    cluster: Option<B256>,
-) -> Result<impl Iterator<Item = io::Result<Vec<u8>>> + Send + use<>, BackupError> {
-    backup_of_snapshot(&archive.swept_snapshot()?, spec, cluster)
-}
-
-/// Does the same for a [snapshot of all chains](crate::chains::Chains::snapshot).
-pub fn backup_of_snapshot(
     snapshot: &ArchiveSnapshot,
     spec: &ChainSpec,
     cluster: Option<B256>,
@@ -157,15 +142,6 @@ pub fn backup_of_snapshot(
     let manifest = serde_json::to_vec(&manifest).map_err(malformed)?;
     let chain = portable(&snapshot.whole_checkpoint(&stored.chain)?, cluster)?;
     let catalogue = Catalogue::read(&chain)?;
-    let magic = if Appendix::has_policy(&chain)? {
-        MAGIC_4
-    } else if Appendix::lacks_transactions(&chain)? || catalogue.is_some() {
-        MAGIC_3
-    } else if Appendix::is_needed_by(&chain)? {
-        MAGIC_2
-    } else {
-        MAGIC
-    };
     let listed = move |number| {
         catalogue
             .as_ref()
@@ -176,7 +152,7 @@ pub fn backup_of_snapshot(
         listed,
         move |number, stored| portable_named(stored, cluster.map(|id| cluster_id_of(id, number))),
     )?;
-    Ok(sealed(*magic, manifest, chunks))
+    Ok(sealed(*MAGIC, manifest, chunks))
 }
 
 /// Returns a chain's checkpoint without readable keys, and with what it needs in another cluster.
@@ -313,7 +289,7 @@ impl<R: Read> BackupReader<R> {
         if !magic.starts_with(FILE_BEGINNING) {
             return Err(BackupError::NotABackup);
         }
-        if ![MAGIC, MAGIC_2, MAGIC_3, MAGIC_4].contains(&&magic) {
+        if !(*OLDEST_MAGIC..=*MAGIC).contains(&magic) {
             return Err(malformed("a newer version has written it"));
         }
         let manifest = read_frame(&mut input, MANIFEST_BYTES_MAX)?;
@@ -322,7 +298,7 @@ impl<R: Read> BackupReader<R> {
             input,
             manifest,
             ended: false,
-            may_have_chains: magic >= *MAGIC_3,
+            may_have_chains: magic >= *MAGIC_WITH_CHAINS,
         })
     }
 

@@ -99,13 +99,11 @@ pub async fn merge_dump(backend: &dyn Backend, dump: &Dump) -> Result<(), LoadEr
     if dump.fork().is_some() && dump.needs_own_fork(&chain) {
         return load_dump(backend, dump).await;
     }
-    let mut last_kept = chain.live_snapshots().map(|(_, number, _)| number).max();
+    let last_kept = chain.live_snapshots().map(|(_, number, _)| number).max();
     if last_kept.is_some() {
-        match backend.write_extension(Extension::LoadsKeepSnapshots).await {
-            // With a member of an older version, the snapshots end.
-            Err(WriteError::Rejected(_)) => last_kept = None,
-            written => drop(written?),
-        }
+        backend
+            .submit(Extension::LoadsKeepSnapshots.into(), None)
+            .await?;
     }
     load_with(backend, dump, Mode::Merge { last_kept }).await?;
     let is_left_out = |(number, hash): &(u64, _)| {
@@ -180,14 +178,14 @@ async fn load_with(backend: &dyn Backend, dump: &Dump, mode: Mode) -> Result<(),
         if let Extension::Traces(blocks) = &mut traces {
             blocks.retain(|(number, _)| Some(*number) > last_kept);
         }
-        let written = retried(is_start, || backend.write_extension(traces.clone())).await;
+        let written = retried(is_start, || backend.submit(traces.clone().into(), None)).await;
         written.map_err(|error| interrupted(error, "its blocks"))?;
     }
     // They would prune the blocks that stay.
     let marks = last_kept.is_none().then(|| marks_of_pruning(backend, dump));
     for mark in marks.unwrap_or_default() {
-        match retried(is_start, || backend.write_extension(mark.clone())).await {
-            // With a member of an older version, the gap stays one.
+        match retried(is_start, || backend.submit(mark.clone().into(), None)).await {
+            // A chain that cannot be pruned that far keeps its gap.
             Ok(_) | Err(WriteError::Rejected(_)) => {}
             Err(error) => return Err(interrupted(error, "its blocks").into()),
         }
@@ -195,7 +193,7 @@ async fn load_with(backend: &dyn Backend, dump: &Dump, mode: Mode) -> Result<(),
     if let Some(height) = block_in_place(|| dump.height_without_blocks(&chain)) {
         // The dump's contracts may have stored block numbers.
         let mined = backend
-            .write_extension(Extension::Intent(Intent::MineTo(height)))
+            .submit(Extension::Intent(Intent::MineTo(height)).into(), None)
             .await;
         mined.map_err(|error| interrupted(error, "its accounts"))?;
     }

@@ -114,9 +114,6 @@ impl Attempt {
     }
 }
 
-/// The writes that version 0.6.0 takes to replace a transaction. A retry may follow its attempt.
-const WRITES_PER_TRANSACTION: u32 = 3;
-
 /// Names a call in all attempts.
 #[derive(Debug, Default)]
 pub(crate) struct CallKey {
@@ -132,7 +129,7 @@ pub(crate) struct CallKey {
 impl CallKey {
     /// Returns the id of the call's next write. Facts need none, because adding them again changes nothing.
     pub(crate) fn id_of(&self, command: &Command) -> Option<RequestId> {
-        // These are the ids that 0.5.0 gives, because a retry may reach either version.
+        // These ids must not change, because a retry may reach a member of another version.
         let numbered =
             |content: &[u8]| self.numbered_id(self.numbered.fetch_add(1, Relaxed), content);
         Some(match command {
@@ -182,15 +179,11 @@ impl CallKey {
 
     /// Returns the hash of the call's next transaction, and skips its writes, if an earlier attempt has sent it.
     pub(crate) fn earlier_transaction(&self, sessions: &Sessions) -> Option<B256> {
-        let next = self.numbered.load(Relaxed);
-        (next..next + WRITES_PER_TRANSACTION).find_map(|number| {
-            let Outcome::Transaction(hash) = sessions.outcome(&self.numbered_id(number, &[]))?
-            else {
-                return None;
-            };
-            self.numbered.store(number + 1, Relaxed);
-            Some(*hash)
-        })
+        let Outcome::Transaction(hash) = sessions.outcome(&self.id_of_next_transaction())? else {
+            return None;
+        };
+        self.numbered.fetch_add(1, Relaxed);
+        Some(*hash)
     }
 
     /// Returns the place of the call's next memo for a purpose.

@@ -11,9 +11,6 @@ use praline_chain::command::{Cheat, Command, Extension, Outcome, Rule};
 use praline_replica::api::WriteError;
 use praline_types::RequestId;
 
-/// The protocol of the first version that gathers cheats.
-const GATHERING_PROTOCOL: u32 = 5;
-
 type Written = Result<Outcome, WriteError>;
 
 /// The cheats that wait for their commit, in the order of their calls.
@@ -58,12 +55,6 @@ impl GatheredCheats {
         if waiting.len() < 2 {
             return;
         }
-        // An older member would not recognize the shared entry when it gets a retry of the batch.
-        if let Some(peers) = context.peers()
-            && peers.any_before(GATHERING_PROTOCOL).await
-        {
-            return;
-        }
         let has_key = waiting.iter().any(|call| call.id.is_some());
         let written = if has_key && context.branch.is_none() {
             until_partition(&context.node, write(context, &waiting)).await
@@ -92,12 +83,10 @@ async fn write(context: &Context, waiting: &[Waiting]) -> Result<Option<Outcome>
         .filter(|rule| !matches!(rule, Rule::Send(_)))
         .collect();
     rules.dedup();
-    let command = match Command::from(extension).with_rules(rules) {
-        Command::Extension(extension) if ids.is_empty() => {
-            return context.backend.write_extension(extension).await.map(Some);
-        }
-        command => command,
-    };
+    let command = Command::from(extension).with_rules(rules);
+    if ids.is_empty() {
+        return context.backend.submit(command, None).await.map(Some);
+    }
     let (chain, mut hasher) = (context.backend.read().await?, Keccak256::new());
     for id in &ids {
         if chain.sessions().get(id).is_some() {
@@ -107,5 +96,5 @@ async fn write(context: &Context, waiting: &[Waiting]) -> Result<Option<Outcome>
     }
     let hash = hasher.finalize();
     let id = RequestId(std::array::from_fn(|index| hash[index]));
-    context.backend.write_once(command, id).await.map(Some)
+    context.backend.submit(command, Some(id)).await.map(Some)
 }

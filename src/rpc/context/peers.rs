@@ -102,10 +102,7 @@ pub(crate) fn ask_all<'a, T: DeserializeOwned>(
     message: &'a Message,
     limit: Duration,
 ) -> FuturesUnordered<impl Future<Output = (Peer, Option<T>)> + use<'a, T>> {
-    let asked = peers
-        .all()
-        .into_iter()
-        .filter(|peer| peer.responds && !peer.is_older);
+    let asked = peers.all().into_iter().filter(|peer| peer.responds);
     asked
         .map(|peer| async move {
             let response = ask(peers, peer.id, message, limit).await;

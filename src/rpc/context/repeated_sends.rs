@@ -34,7 +34,7 @@ impl Call {
 
         // Whichever write reaches the leader first takes the id.
         let placeholder = Extension::Memo(Bytes::new()).into();
-        match self.backend.write_once(placeholder, id).await {
+        match self.backend.submit(placeholder, Some(id)).await {
             Ok(sent @ Outcome::Transaction(_)) => Ok(sent),
             // A leader that has refused the id itself remembers that.
             Ok(_) | Err(WriteError::Rejected(_)) => Err(refusal),

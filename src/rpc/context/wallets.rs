@@ -257,10 +257,8 @@ async fn mine_above(backend: &dyn Backend, number: u64) -> Result<bool, WriteErr
             interval_seconds: Some(0),
             timestamp: None,
         });
-        let written = match range.with_rules(vec![Rule::OnlyIf(Box::new(conditions))]) {
-            Command::Write(write) => backend.write(write).await,
-            Command::Extension(extension) => backend.write_extension(extension).await,
-        };
+        let command = range.with_rules(vec![Rule::OnlyIf(Box::new(conditions))]);
+        let written = backend.submit(command, None).await;
         let Err(error) = written else {
             return Ok(true);
         };

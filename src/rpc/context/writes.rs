@@ -23,7 +23,7 @@ use praline_chain::{
     Chain,
     archive::Archive,
     chaos::ChaosStep,
-    command::{Cheat, Command, Extension, Intent, Outcome, Rule, Write},
+    command::{Cheat, Command, Extension, Outcome, Rule, Write},
     facts::{Certainty, FactKey},
     memo::{self, MEMO_BYTES_MAX},
     refresh::RefreshReport,
@@ -39,9 +39,6 @@ use std::{sync::Arc, time::Duration};
 
 /// How long a response waits until its result is in the log. A member that has just removed itself cannot write.
 const RESULT_WAIT: Duration = Duration::from_secs(2);
-/// The first protocol whose leader applies rules.
-const RULES_PROTOCOL: u32 = 7;
-
 /// A chain as one call writes to it. Functions that make several writes, such as a load, take this as their backend.
 #[derive(Debug)]
 pub(crate) struct Writer {
@@ -57,23 +54,12 @@ impl Writer {
         self.key.as_ref()?.id_of(command)
     }
 
-    fn commit(&self, command: Command) -> BoxFuture<'_, Result<Outcome, WriteError>> {
-        Box::pin(
-            self.allowance
-                .spend(self.pass_on(self.id_of(&command), command)),
-        )
-    }
-
     fn pass_on(
         &self,
         id: Option<RequestId>,
         command: Command,
     ) -> BoxFuture<'_, Result<Outcome, WriteError>> {
-        let write = match (id, command) {
-            (Some(id), command) => self.chain.write_once(command, id),
-            (None, Command::Write(write)) => self.chain.write(write),
-            (None, Command::Extension(extension)) => self.chain.write_extension(extension),
-        };
+        let write = self.chain.submit(command, id);
         match &self.watched {
             Some(node) => Box::pin(until_partition(node, write)),
             None => write,
@@ -96,12 +82,14 @@ pub(super) async fn until_partition<T>(
 }
 
 impl Backend for Writer {
-    fn write(&self, write: Write) -> BoxFuture<'_, Result<Outcome, WriteError>> {
-        self.commit(write.into())
-    }
-
-    fn write_extension(&self, extension: Extension) -> BoxFuture<'_, Result<Outcome, WriteError>> {
-        self.commit(Command::Extension(extension))
+    /// The call's key decides the id.
+    fn submit(
+        &self,
+        command: Command,
+        _: Option<RequestId>,
+    ) -> BoxFuture<'_, Result<Outcome, WriteError>> {
+        let write = self.pass_on(self.id_of(&command), command);
+        Box::pin(self.allowance.spend(write))
     }
 
     fn fork(&self, target: ForkTarget) -> BoxFuture<'_, Result<(), WriteError>> {
@@ -214,41 +202,6 @@ impl Call {
         Ok(outcome)
     }
 
-    /// Adds to slots as 0.6.0 does, with an intent for each, if a member runs that version or has
-    /// begun this call. Returns whether it has. Any other form would not be atomic in such a
-    /// cluster, and would have ids by which that member recognizes no retry.
-    pub(crate) async fn add_to_slots_singly(&self, additions: &[Cheat]) -> Result<bool, RpcError> {
-        let writer = self.writer()?;
-        let intents = additions.iter().filter_map(|cheat| match *cheat {
-            Cheat::SetStorageAt {
-                address,
-                slot,
-                value: amount,
-            } => {
-                let command = Extension::Intent(Intent::AddToSlot {
-                    address,
-                    slot,
-                    amount,
-                })
-                .into();
-                Some((writer.id_of(&command), command))
-            }
-            _ => None,
-        });
-        let (intents, chain): (Vec<_>, _) = (intents.collect(), self.backend.local());
-        let has_begun = intents
-            .iter()
-            .filter_map(|(id, _)| *id)
-            .any(|id| chain.sessions().get(&id).is_some());
-        if !has_begun && !self.backend.has_member_before(RULES_PROTOCOL).await {
-            return Ok(false);
-        }
-        for (id, command) in intents {
-            writer.pass_on(id, command).await?;
-        }
-        Ok(true)
-    }
-
     /// Returns the outcome of the call's write, once that has happened.
     pub(crate) fn outcome(&self) -> Option<Outcome> {
         self.allowance.as_ref()?.outcome()
@@ -278,11 +231,7 @@ impl Call {
         let Some(memo) = self.key.as_ref().map(|key| key.memo(b"random")) else {
             return Ok(drawn);
         };
-        match self.remember(&memo, &drawn).await {
-            // A member of an older version cannot keep a memo.
-            Ok(_) | Err(WriteError::Rejected(_)) => {}
-            Err(error) => return Err(error.into()),
-        }
+        self.remember(&memo, &drawn).await?;
         Ok(self
             .recall(&memo)
             .and_then(|first| first.try_into().ok())
@@ -314,8 +263,10 @@ impl Call {
     }
 
     fn remember(&self, memo: &Memo, bytes: &[u8]) -> BoxFuture<'_, Result<Outcome, WriteError>> {
-        self.backend
-            .write_once(Extension::Memo(memo.masked(bytes).into()).into(), memo.id)
+        self.backend.submit(
+            Extension::Memo(memo.masked(bytes).into()).into(),
+            Some(memo.id),
+        )
     }
 
     fn recall(&self, memo: &Memo) -> Option<Vec<u8>> {

@@ -126,7 +126,7 @@ async fn a_block_without_its_state_says_so() {
         first_state_block: 3,
     };
     let node = servers.cluster.node(1);
-    node.write_extension(prune).await.unwrap();
+    node.submit(prune.into(), None).await.unwrap();
     let (_, message) = servers.error(1, "debug_gasProfile", hash).await;
     assert!(message.contains("pruned"), "{message}");
 }

@@ -94,7 +94,7 @@ impl Shape {
                 servers
                     .cluster
                     .node(1)
-                    .write_extension(prune)
+                    .submit(prune.into(), None)
                     .await
                     .unwrap();
                 return servers;

@@ -97,17 +97,6 @@ async fn a_mocked_account_still_sends() {
 }
 
 #[tokio::test]
-async fn an_older_member_refuses_mocks_but_not_the_clearing_of_none() {
-    let servers = with_contract().await;
-    servers.cluster.set_protocol(&[3], 2);
-    let params = json!([CONTRACT, "0x", "0x"]);
-    let (_, message) = servers.error(2, "anvil_mockCall", params).await;
-    assert!(message.contains("cannot mock calls: upgrade"), "{message}");
-    clear_all(&servers, 2).await;
-    assert_eq!(run(&servers, 3, "0x").await, "0x07");
-}
-
-#[tokio::test]
 async fn the_other_calls_of_arbitrums_precompile_still_work() {
     use praline_chain::{l2::FamilyName, spec::Hardfork, testing::spec};
     let mut spec = (*spec(Hardfork::LATEST)).clone();

@@ -19,7 +19,8 @@ use std::{collections::BTreeMap, sync::Arc};
 pub(super) fn backup(process: &Process) -> Option<Vec<u8>> {
     process.consensus.applied_index()?;
     let chain = process.replica.local();
-    let pieces = backup::backup(process.replica.archive(), chain.configured_spec()).ok()?;
+    let snapshot = process.replica.archive().swept_snapshot().ok()?;
+    let pieces = backup::backup(&snapshot, chain.configured_spec(), None).ok()?;
     let pieces: Result<Vec<Vec<u8>>, _> = pieces.collect();
     Some(pieces.ok()?.concat())
 }

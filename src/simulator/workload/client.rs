@@ -80,10 +80,9 @@ async fn execute(
         return read(process, operation).await;
     };
     let command = super::habits::with_rule(&process.replica.local(), write, number);
-    let written = match (command, late_copy_after) {
-        (command, Some(delay)) => write_with_late_copy(process, command, number, delay).await,
-        (Command::Write(write), None) => process.replica.write(write).await,
-        (Command::Extension(extension), None) => process.replica.write_extension(extension).await,
+    let written = match late_copy_after {
+        Some(delay) => write_with_late_copy(process, command, number, delay).await,
+        None => process.replica.submit(command, None).await,
     };
     match written {
         Ok(outcome) => Reply::Done(outcome),
@@ -110,12 +109,12 @@ async fn write_with_late_copy(
 ) -> Result<Outcome, WriteError> {
     // The checks find an operation by the first half of its ids.
     let key = RequestId((u128::from(number) << 64).to_be_bytes());
-    let outcome = process.replica.write_once(command.clone(), key).await?;
+    let outcome = process.replica.submit(command.clone(), Some(key)).await?;
 
     let replica = process.replica.clone();
     executor::spawn(async move {
         Timer::after(delay).await;
-        drop(replica.write_once(command, key).await);
+        drop(replica.submit(command, Some(key)).await);
     });
     Ok(outcome)
 }

@@ -475,10 +475,6 @@ impl ClusterRecord for SimRecord {
             id
         }))
     }
-
-    fn of_config(&self) -> ClusterId {
-        ClusterId::ZERO
-    }
 }
 
 /// The file name of the recovery marker, which no segment can have.

@@ -1,11 +1,10 @@
 //! Tests the formats of named chains, which came with 0.4.0, and a cluster that still has a member of 0.3.0.
 
 use super::{
-    RECIPIENT, VERSIONS, archive, ended, kept_facts, make::pack_dir, old_programs_by_flag,
-    release_to_record, unpack,
+    RECIPIENT, VERSIONS, archive, ended, kept_facts, make::pack_dir, release_to_record, unpack,
 };
 use crate::harness::{
-    Cluster, Connection, Running,
+    Connection, Running,
     network::{DEV, Network, STORE, word},
 };
 use serde_json::{Value, json};
@@ -141,57 +140,6 @@ async fn open_and_restore(archive: &Path) {
     }
 }
 
-#[tokio::test]
-async fn chains_and_their_tokens_wait_until_each_member_is_upgraded() {
-    for old in old_programs_by_flag("--chains", false).await {
-        let old: Vec<&str> = old.iter().map(String::as_str).collect();
-        let mut cluster = Cluster::unpacked(&archive("0.1.0", "three"));
-        cluster.extend_config("[server]\nanonymous = 'cheat'");
-        cluster.nodes[2].start_through(&old);
-        for node in &mut cluster.nodes {
-            node.launch();
-        }
-        for node in &mut cluster.nodes {
-            node.until_listening().await;
-        }
-        let calls = [
-            ("chain_create", json!([{"name": "a"}])),
-            (
-                "cluster_createToken",
-                json!([{"name": "a", "role": "read", "only": ["a"]}]),
-            ),
-        ];
-        for leader in ["node3", "node1"] {
-            cluster.nodes[0]
-                .call_until_leader("cluster_transferLeader", json!([leader]))
-                .await;
-            for (method, params) in &calls {
-                let refusal = cluster.nodes[1]
-                    .call(method, params.clone())
-                    .await
-                    .unwrap_err()
-                    .to_string();
-                assert!(
-                    refusal.contains("node3"),
-                    "{method} under {leader}: {refusal}"
-                );
-            }
-            for node in &cluster.nodes {
-                node.call_until_leader("evm_mine", json!([])).await;
-            }
-        }
-        cluster.nodes[2].stop().await;
-        cluster.nodes[2].start_through(&[]);
-        cluster.nodes[2].restart().await;
-        cluster.nodes[2]
-            .call_until_leader("evm_mine", json!([]))
-            .await;
-        for (method, params) in calls {
-            cluster.nodes[1].ask(method, params).await;
-        }
-    }
-}
-
 /// Returns the names of the chains that will expire.
 async fn expiring(node: &mut Running) -> Vec<Value> {
     let listed = node.ask("chain_list", json!([])).await;
@@ -202,7 +150,7 @@ async fn expiring(node: &mut Running) -> Vec<Value> {
 
 #[tokio::test]
 async fn an_upgraded_chain_that_has_only_the_earlier_default_no_longer_expires() {
-    let Some(old) = super::old_programs().pop() else {
+    let Some(old) = super::last_release() else {
         return;
     };
     let dir = tempfile::tempdir().unwrap();

@@ -1,6 +1,6 @@
 //! Tests the entries of `--like` that came with 0.6.0, and chains whose time has gone back.
 
-use super::{ended, make::pack_dir, old_programs_by_flag, unpack};
+use super::{ended, make::pack_dir, unpack};
 use crate::harness::{Cluster, Node, Running, alone_with, chains::backup, quantity};
 use serde_json::json;
 use std::path::{Path, PathBuf};
@@ -91,37 +91,4 @@ async fn a_block_that_is_older_than_its_parent_reaches_filters_members_dumps_and
         loaded.ask("eth_getBlockByNumber", latest).await["hash"],
         head["hash"]
     );
-}
-
-#[tokio::test]
-async fn time_goes_back_once_all_members_are_upgraded() {
-    for old in old_programs_by_flag("--like", true).await {
-        if ended(&old, Path::new("."), &["--help"])
-            .await
-            .stdout
-            .contains("--any-chain-id")
-        {
-            continue;
-        }
-        let mut cluster = Cluster::planned_like("anvil");
-        for node in &mut cluster.nodes {
-            node.start_through(&old.iter().map(String::as_str).collect::<Vec<_>>());
-        }
-        let mut cluster = cluster.started().await;
-        for node in 0..3 {
-            cluster.nodes[node].stop().await;
-            cluster.nodes[node].start_through(&[]);
-            cluster.nodes[node].restart().await;
-            cluster.nodes[node].until_it_votes().await;
-            cluster.lead(node).await;
-            assert_eq!(goes_back(&cluster.nodes[node]).await, node == 2);
-
-            // Later versions report more fields of a block, so only its hash must be the same.
-            let head = cluster.nodes[node].head().await;
-            for member in &cluster.nodes {
-                assert_eq!(member.head().await["hash"], head["hash"], "{}", member.name);
-            }
-        }
-        cluster.agree().await;
-    }
 }

@@ -36,23 +36,3 @@ async fn a_cluster_of_0_1_0_keeps_the_hash_of_block_0_until_a_reset() {
     assert_ne!(new, genesis);
     assert_eq!(instance(&cluster.nodes[2]).await, new);
 }
-
-#[tokio::test]
-async fn the_id_is_not_logged_while_a_member_that_may_not_be_upgraded_is_down() {
-    for old in old_programs() {
-        let old: Vec<&str> = old.iter().map(String::as_str).collect();
-        let mut cluster = Cluster::unpacked(&archive("0.1.0", "three"));
-        let (upgraded, late) = cluster.nodes.split_at_mut(2);
-        upgraded.iter_mut().for_each(Node::launch);
-        for node in &mut *upgraded {
-            node.until_listening().await;
-        }
-        for node in &*upgraded {
-            node.call_until_leader("evm_mine", json!([])).await;
-        }
-        late[0].start_through(&old);
-        late[0].restart().await;
-        late[0].call_until_leader("evm_mine", json!([])).await;
-        common_facts(&cluster).await;
-    }
-}

@@ -1,6 +1,6 @@
 //! Makes the archives of a version.
 
-use super::{archive, common_facts, ended, facts, fork, imported_account, old_programs, pay};
+use super::{archive, common_facts, ended, facts, fork, imported_account, last_release, pay};
 use crate::{
     harness::{
         Cluster, Options, alone,
@@ -15,7 +15,7 @@ use std::{fs, path::Path, process::Command};
 #[tokio::test]
 #[ignore = "makes the data that the other tests read"]
 async fn make() {
-    let old = old_programs().pop().expect("PRALINE_OLD names the program");
+    let old = last_release().expect("PRALINE_OLD names the program");
     let dir = tempfile::tempdir().unwrap();
     let version = std::env::var("PRALINE_GOLDEN").expect("PRALINE_GOLDEN names the directory");
 

@@ -1,12 +1,11 @@
 //! Tests the formats of the cluster's settings, which came with 0.5.0, and the upgrade of a cluster that has them only
 //! in its configs.
 
-use super::{ended, kept_facts, make::pack_dir, old_programs_by_flag};
+use super::{ended, kept_facts, last_release, make::pack_dir};
 use crate::{
     chains::settings::{stored_results, team},
     harness::{Cluster, Running, chains::backup},
 };
-use serde_json::json;
 use std::{
     fs,
     path::{Path, PathBuf},
@@ -69,19 +68,14 @@ async fn the_settings_in_a_log_and_a_backup_of_0_5_0_are_read() {
 
 #[tokio::test]
 async fn an_upgraded_cluster_keeps_its_settings() {
-    for old in old_programs_by_flag("--chains", true).await {
+    if let Some(old) = last_release() {
         let (mut cluster, through) = (team(), old.iter().map(String::as_str).collect::<Vec<_>>());
         for node in &mut cluster.nodes {
             node.start_through(&through);
         }
         let mut cluster = cluster.started().await;
-        let mut expected = stored_results(&cluster, 0).await;
-        for results in expected.as_object_mut().unwrap().values_mut() {
-            // 0.4.0 lacks these fields.
-            results[2]["forkChainId"] = json!(null);
-            results[2]["forkBlockNumber"] = json!(null);
-        }
-        // Beside 0.4.0, this member's config gets the built-in accounts and mining, and lacks the configured chain.
+        let expected = stored_results(&cluster, 0).await;
+        // This member's config has the built-in accounts and mining, and lacks the configured chain.
         let added = cluster.add_bare_voter("node4").await;
         for node in 0..3 {
             cluster.lead((node + 1) % 3).await;

@@ -1,9 +1,7 @@
 //! Upgrades clusters of earlier versions node by node, also under load.
 
-use super::{
-    LOADED, PAID, RECIPIENT, archive, common_facts, ended, imported_account, old_programs, pay,
-};
-use crate::harness::{CallError, Cluster, Connection, Node, chains::settle, eventually};
+use super::{LOADED, archive, common_facts, imported_account, last_release, pay};
+use crate::harness::{Cluster, Connection, chains::settle, eventually};
 use serde_json::{Value, json};
 use std::{
     fs,
@@ -30,18 +28,13 @@ async fn old_cluster(old: &[String]) -> (Cluster, Value) {
 
 #[tokio::test]
 async fn a_cluster_is_upgraded_node_by_node() {
-    for old in old_programs() {
+    if let Some(old) = last_release() {
         upgrade_node_by_node(&old).await;
     }
 }
 
 async fn upgrade_node_by_node(old: &[String]) {
     let (mut cluster, from) = old_cluster(old).await;
-    // The builds that cannot fork cannot read permitted transactions either.
-    let help = ended(old, cluster.dir(), &["--help"]).await.stdout;
-    let is_first = !help.contains("--fork-facts");
-    // Extensions came with the version that can prune.
-    let has_extensions = help.contains("--keep-history");
     for node in 0..3 {
         cluster.nodes[node].stop().await;
         pay(&cluster, &from).await;
@@ -58,48 +51,7 @@ async fn upgrade_node_by_node(old: &[String]) {
             pay(&cluster, &from).await;
         }
         common_facts(&cluster).await;
-        // Entries that the old version cannot read wait for the last upgrade.
-        let write = json!([{"from": RECIPIENT, "to": PAID, "gas": "0x5208", "gasPrice": "0x0"}]);
-        let sent = cluster.nodes[node]
-            .call("eth_sendUnsignedTransaction", write)
-            .await;
-        let refused = |error: &CallError| error.to_string().contains("runs version 0.1.0");
-        assert_eq!(
-            is_first && node < 2,
-            sent.as_ref().is_err_and(refused),
-            "{sent:?}"
-        );
-        let is_one_entry = funds_all_or_none(&cluster, &cluster.nodes[node]).await;
-        assert_eq!(
-            is_one_entry,
-            has_extensions || node == 2,
-            "after the upgrade of node {node}"
-        );
     }
-}
-
-/// Funds two accounts through an upgraded node, of which the second one overflows. Returns whether
-/// the first one stays as it was on all nodes. That needs an extension, which no version before
-/// 0.3.0 can read.
-pub(super) async fn funds_all_or_none(cluster: &Cluster, through: &Node) -> bool {
-    let (first, second) = (LOADED, "0x000000000000000000000000000000000000f011");
-    let both = json!([first, second]);
-    through
-        .ask("tenderly_setBalance", json!([both, "0x5"]))
-        .await;
-    let most = format!("0x{}", "f".repeat(64));
-    through.ask("anvil_setBalance", json!([second, most])).await;
-    let added = through
-        .call("tenderly_addBalance", json!([both, "0x1"]))
-        .await;
-    let error = added.unwrap_err().to_string();
-    assert!(error.contains("would overflow"), "{error}");
-    let balance = through.balance(first).await;
-    assert!([5, 6].contains(&balance), "{balance}");
-    for node in cluster.running() {
-        assert_eq!(node.balance(first).await, balance, "{}", node.name);
-    }
-    balance == 5
 }
 
 /// Sends payments of one wei to any available node until it is stopped. Returns the numbers of
@@ -127,26 +79,19 @@ async fn pay_until(stop: Arc<AtomicBool>, nodes: Vec<SocketAddr>, from: Value) -
 
 #[tokio::test]
 async fn a_cluster_is_upgraded_under_load_and_no_write_is_lost() {
-    for old in old_programs() {
+    if let Some(old) = last_release() {
         upgrade_under_load(&old).await;
     }
 }
 
 #[tokio::test]
 async fn a_retry_in_a_partly_upgraded_cluster_has_no_second_effect() {
-    for old in old_programs() {
+    if let Some(old) = last_release() {
         let (mut cluster, from) = old_cluster(&old).await;
         let version = cluster.nodes[0]
             .ask("web3_clientVersion", json!([]))
             .await
             .to_string();
-        // Earlier versions ignore the key.
-        if ["0.1.0", "0.2.0", "0.3.0"]
-            .iter()
-            .any(|unkeyed| version.contains(unkeyed))
-        {
-            continue;
-        }
         cluster.nodes[0].stop().await;
         cluster.nodes[0].start_through(&[]);
         cluster.nodes[0].restart().await;
@@ -200,8 +145,7 @@ async fn upgrade_under_load(old: &[String]) {
             }
             break;
         }
-        // These are handovers between the versions, in both directions. A leader of 0.4.0
-        // overlooks its queued writes, so one clean round is enough.
+        // These are handovers between the versions, in both directions.
         let round = async || {
             hands_over(&cluster, node).await
                 && hands_over(&cluster, 2).await
@@ -256,7 +200,7 @@ async fn hands_over(cluster: &Cluster, node: usize) -> bool {
 
 #[tokio::test]
 async fn an_empty_member_joins_members_of_the_other_version_while_a_cluster_is_upgraded() {
-    for old in old_programs() {
+    if let Some(old) = last_release() {
         join_other_version(&old).await;
     }
 }

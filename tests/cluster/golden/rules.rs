@@ -1,6 +1,6 @@
 //! Tests the entries that came with 0.7.0, and the leader's rules in a cluster with older members.
 
-use super::{RECIPIENT, ended, make::pack_dir, old_programs_by_flag, unpack};
+use super::{RECIPIENT, ended, last_release, make::pack_dir, unpack};
 use crate::harness::{CallError, Cluster, Connection, Node, alone_with, quantity};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
@@ -59,7 +59,7 @@ async fn a_replacement_and_an_earlier_time_in_a_store_and_in_a_log_of_0_7_0_are_
 
 #[tokio::test]
 async fn imitated_calls_work_while_members_are_upgraded() {
-    for old in old_programs_by_flag("--any-chain-id", true).await {
+    if let Some(old) = last_release() {
         let mut cluster = Cluster::planned_like("anvil");
         for node in &mut cluster.nodes {
             node.start_through(&old.iter().map(String::as_str).collect::<Vec<_>>());
@@ -73,10 +73,7 @@ async fn imitated_calls_work_while_members_are_upgraded() {
             for (leader, asked) in [(0, 0), (0, 2), (2, 0)] {
                 cluster.lead(leader).await;
                 let node = &cluster.nodes[asked];
-                if let Err(error) = replace_payment(node).await {
-                    let asks_for_upgrade = format!("{error:?}").contains("upgrade all members");
-                    assert!(upgraded < 2 && asks_for_upgrade, "{error:?}");
-                }
+                replace_payment(node).await.unwrap();
                 node.ask("evm_setAutomine", json!([true])).await;
                 node.ask(
                     "eth_sendTransaction",

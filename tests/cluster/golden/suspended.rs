@@ -1,6 +1,6 @@
 //! Tests the suspended tokens of a restored chain, which came with format 9.
 
-use super::{archive, ended, kept_facts, make::pack_dir, old_programs_by_flag, unpack};
+use super::{archive, ended, kept_facts, last_release, make::pack_dir, unpack};
 use crate::harness::{Cluster, Options, alone_with, raw_request};
 use serde_json::json;
 use std::{
@@ -56,7 +56,7 @@ async fn suspended_and_resumed_tokens_of_0_11_0_are_read() {
 
 #[tokio::test]
 async fn no_token_is_resumed_until_each_member_is_upgraded() {
-    for old in old_programs_by_flag("--anonymous", true).await {
+    if let Some(old) = last_release() {
         let mut cluster = Cluster::planned(&Options::default());
         cluster.extend_config("[server]\nanonymous = 'cheat'");
         cluster.nodes[2].start_through(&old.iter().map(String::as_str).collect::<Vec<_>>());

@@ -1,6 +1,6 @@
 //! The archive `tokens`: a single node with a token of each role, and a revoked one.
 
-use super::{VERSIONS, archive, kept_facts, make::pack_dir, old_programs, unpack};
+use super::{VERSIONS, archive, kept_facts, last_release, make::pack_dir, unpack};
 use crate::harness::{alone_with, assert_refused, run};
 use serde_json::{Map, json};
 use std::fs;
@@ -11,7 +11,7 @@ const ROLES: [&str; 4] = ["admin", "cheat", "read", "send"];
 #[tokio::test]
 #[ignore = "makes the data that the other test reads"]
 async fn make_of_release() {
-    let old = old_programs().pop().expect("PRALINE_OLD names the program");
+    let old = last_release().expect("PRALINE_OLD names the program");
     let version = std::env::var("PRALINE_GOLDEN").expect("PRALINE_GOLDEN names the directory");
     let dir = tempfile::tempdir().unwrap();
     let (program, node) = alone_with(&old, dir.path(), FLAGS).await;

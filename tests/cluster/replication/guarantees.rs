@@ -2,7 +2,7 @@
 //! each test is a column. All nodes imitate Hardhat, which reports a failed send as an error.
 
 use crate::{
-    golden::old_programs_by_flag,
+    golden::last_release,
     harness::{
         CallError, Cluster, Connection, Running, alone_with, eventually,
         network::{DEV, Network, word},
@@ -321,11 +321,6 @@ async fn after_a_restart_with_other_habits() {
     }
 }
 
-/// Returns the releases that store the results of keyed calls, which are those from 0.6.0 on.
-async fn keyed_releases() -> Vec<Vec<String>> {
-    old_programs_by_flag("--any-chain-id", true).await
-}
-
 async fn old_cluster(old: &[String]) -> Cluster {
     let mut cluster = Cluster::planned_like("hardhat");
     for node in &mut cluster.nodes {
@@ -344,7 +339,7 @@ async fn kill_and_upgrade(cluster: &mut Cluster, node: usize) {
 
 #[tokio::test]
 async fn in_a_half_upgraded_cluster() {
-    for old in keyed_releases().await {
+    if let Some(old) = last_release() {
         for leader in [0, 1] {
             let mut cluster = old_cluster(&old).await;
             let chain = Chain::of(&cluster);
@@ -363,7 +358,7 @@ async fn in_a_half_upgraded_cluster() {
 /// Each call is sent until two members have answered it, while each member is killed as the leader.
 #[tokio::test]
 async fn each_keyed_call_counts_once_while_members_are_killed_and_upgraded() {
-    for old in keyed_releases().await {
+    if let Some(old) = last_release() {
         let mut cluster = old_cluster(&old).await;
         let chain = Chain::of(&cluster);
         let old_transaction = chain.prepare().await;

@@ -291,6 +291,6 @@ async fn web_pages_get_no_backup_and_programs_do() {
     for headers in [&*own, "Host: localhost\r\n"] {
         let given = get(headers).await;
         assert!(given.starts_with("HTTP/1.1 200"), "{given}");
-        assert!(given.contains("PRALINE BACKUP 1"), "{given}");
+        assert!(given.contains("PRALINE BACKUP 4"), "{given}");
     }
 }

@@ -86,7 +86,7 @@ impl BlockRecord {
         decode_fields(rlp, from_dump, has_list, has_range).map_err(BlockCodecError::Rlp)
     }
 
-    /// Returns whether the bytes of [`BlockRecord::encode`] have a range, which release 5780f8d cannot decode.
+    /// Returns whether the bytes of [`BlockRecord::encode`] have a range.
     pub fn has_range(bytes: &[u8]) -> bool {
         matches!(
             plain_format(bytes),
@@ -94,17 +94,12 @@ impl BlockRecord {
         )
     }
 
-    /// Returns whether the bytes of [`BlockRecord::encode`] have an access list, which release 5780f8d cannot decode.
-    pub fn has_access_list(bytes: &[u8]) -> bool {
+    /// Returns whether the bytes of [`BlockRecord::encode`] have an access list.
+    fn has_access_list(bytes: &[u8]) -> bool {
         matches!(
             plain_format(bytes),
             Some(FORMAT_WITH_LIST | FORMAT_FROM_DUMP_WITH_LIST)
         )
-    }
-
-    /// Returns whether those bytes have parts of an L2, which release 5780f8d cannot decode either.
-    pub fn is_of_l2(bytes: &[u8]) -> bool {
-        plain_format(bytes) != bytes.first().copied()
     }
 
     /// Decodes only the version of the state from the bytes of [`BlockRecord::encode`].

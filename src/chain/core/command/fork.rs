@@ -200,18 +200,6 @@ impl ForkBase {
             .map_or(&[], |network| &network.warnings)
     }
 
-    /// Returns whether the fork depends on [`Self::network`], which earlier versions cannot read.
-    pub fn needs_network(&self) -> bool {
-        self.network.as_ref().is_some_and(|network| {
-            let has_settings = network.network_id.is_some() || network.base_fee.is_some();
-            let replays_other = self.replay.is_some() && network.chain_id != self.chain_id;
-            !network.family.is_ethereum()
-                || has_settings
-                || replays_other
-                || !network.aliases.is_empty()
-        })
-    }
-
     /// Returns the block from which the chain forks.
     pub fn point(&self) -> ForkPoint {
         ForkPoint {

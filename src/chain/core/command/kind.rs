@@ -8,7 +8,7 @@
 
 use super::{
     Cheat, Command, Extension, Intent, Requirement, Rule, RuledCommand, Write,
-    protocol::{FORK, NONE, PERMITTED, of_fork, of_habits, of_load, of_rule, since},
+    protocol::{NONE, of_habits, of_load, of_rule, since},
     ruled::Subject,
 };
 use crate::{archive::ContractsChange, catalogue::CatalogueChange, chaos::ChaosStep};
@@ -104,78 +104,54 @@ impl Command {
     }
 }
 
-const ACCOUNT_CHEATS: Kind = Kind::since(3, "change several accounts at once").adds();
-const CHAOS: Kind = Kind::since(
-    3,
-    "let a chaos URL make reorgs, or delay or lose transactions",
-);
+/// The start of a row for a kind that every admitted member knows.
+const KNOWN: Kind = Kind::new(NONE);
 
 impl Extension {
-    /// Returns the protocol that a member needs to understand the extension.
-    pub fn protocol(&self) -> u32 {
-        self.kind().requirement.protocol()
-    }
-
     pub(super) fn kind(&self) -> Kind {
         match self {
-            Self::AccountCheats(cheats) => ACCOUNT_CHEATS.long_if(cheats.len() > MANY_CHANGES),
-            Self::SeparateSnapshots => Kind::since(3, "drop snapshots"),
-            Self::DropSnapshots { first, last } => Kind::since(3, "drop snapshots")
-                .frees()
-                .long_if(first != last),
-            Self::SetBlockRules(_) => Kind::since(3, "change the rules of blocks"),
-            Self::Prune { .. } => Kind::since(3, "prune the history").long(),
-            Self::Identity(_) => Kind::since(3, "keep the chain's identity"),
-            Self::Traces(_) => Kind::since(3, "load call traces").long(),
-            Self::Reorg(_) => CHAOS.long().leaders_own(),
-            Self::Chaos(step) => CHAOS
+            Self::SeparateSnapshots
+            | Self::SetBlockRules(_)
+            | Self::Identity(_)
+            | Self::PruneTransactions { .. }
+            | Self::EarlierHashes { .. }
+            | Self::Notice(_)
+            | Self::LoadsKeepSnapshots
+            | Self::SetDefaultGasPrice(_) => KNOWN,
+            Self::Prune { .. } | Self::Traces(_) | Self::Refresh(_) | Self::RefreshOnward(_) => {
+                KNOWN.long()
+            }
+            Self::KeepOutcomes(_) | Self::KeepEarlierTime(_) => KNOWN.leaders_own(),
+            Self::AccountCheats(cheats) => KNOWN.adds().long_if(cheats.len() > MANY_CHANGES),
+            Self::DropSnapshots { first, last } => KNOWN.frees().long_if(first != last),
+            Self::Reorg(_) => KNOWN.long().leaders_own(),
+            Self::Chaos(step) => KNOWN
                 .adds_if(matches!(step, ChaosStep::Send { .. }))
                 .long_if(matches!(step, ChaosStep::Reorg { .. })),
-            Self::Contracts(change) => Kind::since(3, "remember contracts")
+            Self::Contracts(change) => KNOWN
                 .adds_if(matches!(**change, ContractsChange::Remember { .. }))
                 .long(),
-            Self::Mocks(_) => Kind::since(3, "mock calls").adds().long(),
-            Self::PruneTransactions { .. } => Kind::since(4, "prune transactions"),
-            Self::EarlierHashes { .. } => Kind::since(4, "load hashes of pruned blocks"),
-            Self::FreeCodes(hashes) => Kind::since(4, "free unused codes")
-                .long_if(hashes.len() > MANY_CHANGES)
-                .leaders_own(),
-            Self::Notice(_) => Kind::since(4, "share filters"),
-            Self::KeepOutcomes(_) => Kind::since(4, "drop old outcomes").leaders_own(),
-            Self::Catalogue(change) => Kind::since(4, "run several chains")
-                .adds_if(matches!(**change, CatalogueChange::Create { .. })),
-            Self::Refresh(_) => Kind::since(4, "move a fork with its changes").long(),
-            Self::Policy(change) => {
-                Kind::since(5, "change the settings of a chain").long_if(change.has_cheats())
+            Self::Mocks(_) => KNOWN.adds().long(),
+            Self::FreeCodes(hashes) => KNOWN.long_if(hashes.len() > MANY_CHANGES).leaders_own(),
+            Self::Catalogue(change) => {
+                KNOWN.adds_if(matches!(**change, CatalogueChange::Create { .. }))
             }
-            Self::LoadsKeepSnapshots => Kind::since(5, "keep snapshots at a load"),
-            Self::RefreshOnward(_) => Kind::since(5, "keep the height of a fork that moves").long(),
-            Self::SetHabits(habits) => Kind::new(of_habits(*habits)),
-            Self::SetDefaultGasPrice(_) => Kind::since(6, "change the default gas price"),
+            Self::Policy(change) => KNOWN.long_if(change.has_cheats()),
+            Self::SetHabits(habits) | Self::AdoptHabits(habits, _) => Kind::new(of_habits(*habits)),
             Self::Intent(intent) => of_intent(intent),
-            Self::Memo(_) => Kind::since(6, "remember the result of a call").frees(),
+            Self::Memo(_) => KNOWN.frees(),
             Self::Ruled(ruled) => of_ruled(ruled).leaders_own(),
-            Self::Replacements(_) => Kind::since(7, "replace a transaction by its fee cap alone")
-                .adds()
-                .leaders_own(),
-            Self::AdoptHabits(habits, _) => Kind::new(
-                of_habits(*habits).max(since(7, "imitate another node before the first write")),
-            ),
-            Self::KeepEarlierTime(_) => {
-                Kind::since(7, "keep an earlier time at a rollback").leaders_own()
-            }
+            Self::Replacements(_) => KNOWN.adds().leaders_own(),
             Self::ResumeToken(_) => Kind::since(8, "resume a token"),
         }
     }
 }
 
 fn of_intent(intent: &Intent) -> Kind {
-    const ACTION: &str = "compute a change as the leader";
     match intent {
-        Intent::SetHead(_) => Kind::since(6, ACTION).frees(),
-        Intent::MineTo(_) | Intent::AddToSlot { .. } => Kind::since(6, ACTION).adds(),
-        Intent::DropSnapshots(..) => Kind::since(7, ACTION).frees(),
-        Intent::ClearMocks | Intent::AdoptHabits => Kind::since(7, ACTION),
+        Intent::SetHead(_) | Intent::DropSnapshots(..) => KNOWN.frees(),
+        Intent::MineTo(_) | Intent::AddToSlot { .. } => KNOWN.adds(),
+        Intent::ClearMocks | Intent::AdoptHabits => KNOWN,
     }
 }
 
@@ -187,8 +163,7 @@ fn of_ruled(RuledCommand { subject, rules }: &RuledCommand) -> Kind {
             of_write(write).adds_if(rules.iter().any(mines_pool))
         }
         Subject::Write(write) => of_write(write),
-        Subject::AccountCheats(_) => ACCOUNT_CHEATS,
-        Subject::Chaos(_) => CHAOS.adds(),
+        Subject::AccountCheats(_) | Subject::Chaos(_) => KNOWN.adds(),
     };
     let of_rules = rules.iter().map(of_rule);
     Kind {
@@ -199,25 +174,23 @@ fn of_ruled(RuledCommand { subject, rules }: &RuledCommand) -> Kind {
 
 fn of_write(write: &Write) -> Kind {
     match write {
-        // The leader chooses the body of a reorg by the members' protocol.
         Write::Transaction(_)
         | Write::Unsigned(_)
         | Write::Mine { .. }
         | Write::Import(_)
         | Write::KvPut { .. }
-        | Write::Reorg { .. } => Kind::new(NONE).adds(),
+        | Write::Reorg { .. }
+        | Write::Permitted { .. }
+        | Write::Remine { .. }
+        | Write::MineRange { .. } => KNOWN.adds(),
         Write::Cheat(cheat) => of_cheat(cheat),
         Write::Load(part) => Kind::new(of_load(part)).adds(),
-        Write::Permitted { .. } => Kind::new(PERMITTED).adds(),
-        Write::Fork { base, .. } => Kind::new(of_fork(base)),
-        Write::Facts(_) | Write::Replay => Kind::new(FORK),
-        Write::LoadFirst { part, .. } => {
-            Kind::new(of_load(part).max(since(1, "load a dump at its start")))
-        }
-        Write::Start(_) => Kind::since(2, "record the steps of a start"),
-        Write::Remine { .. } => Kind::since(2, "make the reorgs of a chaos URL").adds(),
-        Write::Token(_) => Kind::since(2, "keep tokens"),
-        Write::MineRange { .. } => Kind::since(2, "mine a range of empty blocks").adds(),
+        Write::LoadFirst { part, .. } => Kind::new(of_load(part)),
+        Write::Fork { .. }
+        | Write::Facts(_)
+        | Write::Replay
+        | Write::Start(_)
+        | Write::Token(_) => KNOWN,
     }
 }
 
@@ -228,13 +201,14 @@ fn of_cheat(cheat: &Cheat) -> Kind {
         | Cheat::DropAllTransactions
         | Cheat::DropTransactionsOf { .. }
         | Cheat::Rollback { .. }
-        | Cheat::Reset => Kind::new(NONE).frees(),
+        | Cheat::Reset => KNOWN.frees(),
         Cheat::Snapshot
+        | Cheat::FurtherSnapshot
         | Cheat::SetBalance { .. }
         | Cheat::AddBalance { .. }
         | Cheat::SetCode { .. }
         | Cheat::SetNonce { .. }
-        | Cheat::SetStorageAt { .. } => Kind::new(NONE).adds(),
+        | Cheat::SetStorageAt { .. } => KNOWN.adds(),
         Cheat::IncreaseTime { .. }
         | Cheat::SetTime { .. }
         | Cheat::SetNextBlockTimestamp { .. }
@@ -256,15 +230,11 @@ fn of_cheat(cheat: &Cheat) -> Kind {
         | Cheat::LockAccount { .. }
         | Cheat::UnlockAccount { .. }
         | Cheat::ImpersonateSignature { .. }
-        | Cheat::SetInstamine { .. } => Kind::new(NONE),
-        Cheat::ImpersonateSigner { .. } => {
-            Kind::since(1, "impersonate the signer of an authorization")
-        }
-        Cheat::SetMixedMining { .. } | Cheat::SetPriceBump { .. } => {
-            Kind::since(1, "change `--mixed-mining` or `--price-bump`")
-        }
-        Cheat::ImpersonateListed { .. } => Kind::since(2, "list an impersonated account"),
-        Cheat::SetFinality { .. } => Kind::since(2, "let finality lag"),
-        Cheat::FurtherSnapshot => Kind::since(2, "keep more than 16,384 snapshots").adds(),
+        | Cheat::SetInstamine { .. }
+        | Cheat::ImpersonateSigner { .. }
+        | Cheat::SetMixedMining { .. }
+        | Cheat::SetPriceBump { .. }
+        | Cheat::ImpersonateListed { .. }
+        | Cheat::SetFinality { .. } => KNOWN,
     }
 }

@@ -294,27 +294,6 @@ impl Instance {
     }
 }
 
-impl Appendix {
-    /// Returns whether the chain of a checkpoint would be another one without its appendix, which version 0.2.0 drops.
-    pub fn is_needed_by(checkpoint: &[u8]) -> Result<bool, CheckpointError> {
-        let mut appendix = decode(checkpoint)?.0.appendix;
-        (appendix.instance, appendix.housekeeping) = (None, None);
-        Ok(appendix != Self::default())
-    }
-
-    /// Returns whether a checkpoint has settings of its cluster, which version 0.4.0 drops.
-    pub fn has_policy(checkpoint: &[u8]) -> Result<bool, CheckpointError> {
-        let appendix = decode(checkpoint)?.0.appendix;
-        Ok(!appendix.policy.is_empty() || !appendix.catalogue.default_ttl.is_empty())
-    }
-
-    /// Returns whether the chain of a checkpoint has blocks without their transactions, which version 0.3.0 takes for damage.
-    pub fn lacks_transactions(checkpoint: &[u8]) -> Result<bool, CheckpointError> {
-        let horizon = decode(checkpoint)?.0.appendix.horizon;
-        Ok(horizon.is_some_and(|horizon| horizon.transaction_block > 0))
-    }
-}
-
 impl Catalogue {
     /// Decodes the catalogue of a checkpoint; `None` if it is empty.
     pub fn read(checkpoint: &[u8]) -> Result<Option<Arc<Self>>, CheckpointError> {

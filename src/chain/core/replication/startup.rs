@@ -276,7 +276,7 @@ impl Chain {
     }
 
     /// Returns the cheats that fund those new dev accounts that this chain has not used.
-    pub fn funding(&self, change: &SettingsChange) -> Vec<Cheat> {
+    fn funding(&self, change: &SettingsChange) -> Vec<Cheat> {
         let is_unused = |address: Address| {
             let account = self.state.account(address);
             account.is_ok_and(|account| account == self.state.network_account(address))

@@ -112,16 +112,6 @@ impl Habits {
 }
 
 impl LoggedHabits {
-    /// Returns only the habits that a member of version 0.6.0 knows.
-    pub fn without_newest(self) -> Self {
-        Self {
-            reuses_snapshot_ids: false,
-            skips_mocked_system_calls: false,
-            contracts_see_chain_one: false,
-            ..self
-        }
-    }
-
     #[allow(clippy::trivially_copy_pass_by_ref)] // serde's signature
     pub(crate) fn is_default(&self) -> bool {
         *self == Self::default()

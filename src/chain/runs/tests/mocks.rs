@@ -8,7 +8,7 @@ use alloy::{
     rpc::types::TransactionRequest,
 };
 use praline_chain_core::{
-    command::{Cheat, Command, Extension},
+    command::{Cheat, Extension},
     holder::holder,
     l2::FamilyName,
     mocks::{MOCK_BYTES_MAX, MOCKS_MAX, Mock, MockChange, dispatcher_code, unmocked_code},
@@ -328,11 +328,6 @@ fn entries_and_dispatchers_keep_their_bytes() {
         |extension| hex::encode(postcard::to_extend(extension, Vec::<u8>::new()).unwrap());
     assert_eq!(encoded(&set), format!("0a0014{address}010102020300"));
     assert_eq!(encoded(&clear), format!("0a010114{address}"));
-    let command = Command::Extension(set.clone());
-    assert_eq!(
-        (command.requirement().protocol(), command.downgrade()),
-        (3, None)
-    );
 
     let mut node = with_contract(Hardfork::LATEST);
     node.extend(set);

@@ -17,7 +17,10 @@ use std::collections::BTreeSet;
 
 /// A transport to members that announce these versions, and report those of the second list. Other members are
 /// unreachable.
-struct Members(Mutex<BTreeMap<MemberId, Option<u32>>>, Versions);
+pub(in crate::network) struct Members(
+    pub(in crate::network) Mutex<Versions>,
+    pub(in crate::network) Versions,
+);
 
 impl Transport for Members {
     fn send(
@@ -27,7 +30,7 @@ impl Transport for Members {
         _request: Bytes,
     ) -> BoxFuture<'static, Result<Bytes, PeerError>> {
         let version = self.0.lock().get(&to).copied();
-        let response = version.map(|version| {
+        let response = version.map(|protocol| {
             let probe = Probe {
                 status: PeerStatus {
                     last_log_index: None,
@@ -37,10 +40,10 @@ impl Transport for Members {
                     membership_at: None,
                     voters: BTreeSet::new(),
                 },
-                details: version.map(|protocol| Details {
+                details: Details {
                     protocol,
                     ..Details::default()
-                }),
+                },
                 voter_sets: Vec::new(),
                 membership_leader: None,
                 protocols: self.1.clone(),
@@ -58,31 +61,23 @@ impl Transport for Members {
 }
 
 #[tokio::test]
-async fn a_member_that_names_no_version_is_old_and_a_silent_one_is_not() {
+async fn a_member_is_older_until_its_upgrade_and_a_silent_one_is_not() {
     let transport = Members(
-        Mutex::new([(1, None), (2, Some(PROTOCOL))].into()),
+        Mutex::new([(1, OLDEST_PROTOCOL), (2, PROTOCOL)].into()),
         [].into(),
     );
     let protocols = Protocols::new(Arc::new(MemoryRecord::default()));
-    let before = async |protocol| {
-        let members = vec![1, 2, 3];
-        protocols
-            .older::<Tokio>(&transport, members, protocol)
-            .await
-    };
-    assert_eq!(before(1).await, [1]);
-    transport.0.lock().insert(1, Some(1));
-    assert!(before(1).await.is_empty());
-    assert_eq!(before(2).await, [1]);
-    transport.0.lock().insert(1, Some(PROTOCOL));
-    assert!(before(PROTOCOL).await.is_empty());
+    let older = || protocols.older::<Tokio>(&transport, vec![1, 2, 3], PROTOCOL);
+    assert_eq!(older().await, [1]);
+    transport.0.lock().insert(1, PROTOCOL);
+    assert!(older().await.is_empty());
 }
 
 #[tokio::test]
 async fn a_silent_member_has_the_newest_version_that_another_one_has_seen() {
     let protocols = Protocols::new(Arc::new(MemoryRecord::default()));
     for (reported, older) in [(2, vec![3]), (PROTOCOL, vec![]), (2, vec![])] {
-        let present = Mutex::new([(2, Some(PROTOCOL))].into());
+        let present = Mutex::new([(2, PROTOCOL)].into());
         let transport = Members(present, [(3, reported)].into());
         let found = protocols.older::<Tokio>(&transport, vec![2, 3], PROTOCOL);
         assert_eq!(found.await, older);

@@ -56,14 +56,11 @@ impl<RT: AsyncRuntime> Bootstrap<RT> {
 
     /// Stores and connects to the members that a peer reports. They may be voters, and one of them may be the leader.
     fn add_named(&self, probe: &Probe) {
-        let Some(details) = &probe.details else {
-            return;
-        };
         if failpoint::is_enabled(Failpoint::ConfigOnlyAsked) {
             return;
         }
         let mut named_members = self.named_members.lock();
-        for (id, member) in &details.members {
+        for (id, member) in &probe.details.members {
             if *id != self.id {
                 named_members.insert(*id, member.clone());
             }

@@ -21,8 +21,11 @@ fn probe(id: MemberId, term: u64, votes: bool, at: u64, voters: &[MemberId]) -> 
         voters: voters.iter().copied().collect(),
     };
     let probe = Probe {
+        details: Details {
+            led: status.last_log_index > Some(0),
+            ..Details::default()
+        },
         status,
-        details: None,
         voter_sets: Vec::new(),
         membership_leader: None,
         protocols: [].into(),
@@ -86,7 +89,7 @@ fn an_unused_backup_does_not_determine_the_voters() {
             led,
             ..Details::default()
         };
-        peer.1.details = Some(details);
+        peer.1.details = details;
         peer
     };
     let backup = led(false, probe(2, 6, false, 5_000, &[1, 2, 3, 4]));
@@ -153,11 +156,11 @@ fn a_member_that_was_added_again_counts_under_its_new_id() {
         (id, member)
     };
     let mut first = probe(1, 4, true, 20, &[1, 2, 57]);
-    first.1.details = Some(Details {
+    first.1.details = Details {
         led: true,
         members: [member(1, 1), member(2, 2), member(57, 3)].into(),
         ..Details::default()
-    });
+    };
     let mut third = first.clone();
     third.0 = 3;
     third.1.status.vote = vote(5, 57);

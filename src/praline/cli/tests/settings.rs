@@ -162,8 +162,10 @@ fn flags_bound_the_history() {
     let week = KeepHistory::new(Some(Window::Seconds(604_800)), None);
     assert_eq!(kept(&[], true), KeepHistory::default());
     assert_eq!(kept(&["--keep-history", "7d"], false), week);
-    let mut keeper = KeepHistory::default();
-    keeper.transactions = blocks(5);
+    let keeper = KeepHistory {
+        transactions: blocks(5),
+        ..KeepHistory::default()
+    };
     for (words, wanted) in [
         (&["--prune-history"][..], KeepHistory::new(None, blocks(1))),
         (&["--prune-history", "5"], KeepHistory::new(None, blocks(6))),

@@ -1,10 +1,7 @@
 //! Stores the cluster's id and its members' versions in the data directory, and passes the id to the network.
 
 use super::{data_dir, protocols};
-use crate::{
-    config::Config,
-    node::{DataLocation, NodeError, clock},
-};
+use crate::node::{DataLocation, NodeError, clock};
 use parking_lot::Mutex;
 use praline_consensus::{ClusterId, ClusterRecord, KnownProtocols};
 use praline_net::Net;
@@ -17,18 +14,13 @@ pub(crate) struct DirRecord {
     dir: Option<PathBuf>,
     cluster: Mutex<Option<ClusterId>>,
     protocols: Mutex<KnownProtocols>,
-    config: ClusterId,
     random: ClusterId,
     net: OnceLock<Net>,
 }
 
 impl DirRecord {
     /// Reads the id from a member's directory; `given` is the id where this process runs all members.
-    pub(crate) fn new(
-        config: &Config,
-        data: &DataLocation,
-        given: Option<ClusterId>,
-    ) -> Result<Self, NodeError> {
+    pub(crate) fn new(data: &DataLocation, given: Option<ClusterId>) -> Result<Self, NodeError> {
         let cluster = match data {
             DataLocation::Disk(dir) => dir.identity()?.and_then(|identity| identity.cluster_id),
             DataLocation::Memory => given,
@@ -38,7 +30,6 @@ impl DirRecord {
             dir: data.path().map(PathBuf::from),
             cluster: Mutex::new(cluster),
             protocols: Mutex::new(protocols.unwrap_or_default()),
-            config: config.cluster_id(),
             random: draw()?,
             net: OnceLock::new(),
         })
@@ -85,10 +76,6 @@ impl ClusterRecord for DirRecord {
 
     fn draw(&self) -> ClusterId {
         self.random
-    }
-
-    fn of_config(&self) -> ClusterId {
-        self.config
     }
 
     fn protocols(&self) -> KnownProtocols {

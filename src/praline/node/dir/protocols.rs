@@ -29,7 +29,7 @@ pub(super) fn store(dir: &Path, known: &KnownProtocols) -> Result<(), NodeError>
 /// Notes that a directory of an earlier format is upgraded, while the other members may still run its version.
 pub(super) fn note_upgrade(dir: &Path, format: u32) -> Result<(), NodeError> {
     let mut known = read(dir)?;
-    // Each release has raised both numbers, and release 9bdc5ad has format 1 and protocol 0.
+    // Each release has raised both numbers, and the format is one ahead.
     known.earlier = Some(format.saturating_sub(1));
     store(dir, &known)
 }

@@ -26,7 +26,7 @@ use futures::future::BoxFuture;
 use praline_chain::{
     Chain, Rejection,
     archive::{Archive, MemoryStore, Store, StoreError},
-    command::{Outcome, Write},
+    command::{Command, Outcome},
     disk::{ChainStore, FILE_NAME, OpenError},
     evm::trace::TraceError,
     spec::{ChainSpec, Hardfork},
@@ -41,6 +41,7 @@ use praline_replica::{
     api::{Backend, ClusterStatus, ReadError, WriteError},
     backup::BackupError,
 };
+use praline_types::RequestId;
 use praline_types::{LogIndex, MemberId, Role};
 use std::{
     fs::{File, TryLockError},
@@ -408,7 +409,11 @@ impl Replayed {
 }
 
 impl Backend for Replayed {
-    fn write(&self, _write: Write) -> BoxFuture<'_, Result<Outcome, WriteError>> {
+    fn submit(
+        &self,
+        _: Command,
+        _: Option<RequestId>,
+    ) -> BoxFuture<'_, Result<Outcome, WriteError>> {
         let message = "this chain is a replay, which is only read".to_owned();
         Box::pin(async { Err(Rejection::InvalidValue(message).into()) })
     }

@@ -231,7 +231,10 @@ pub(super) async fn until_upgraded(consensus: Consensus<Tokio>) -> bool {
 
 /// Writes a value to the log. Returns `false` if the write should be repeated.
 async fn propose(replica: &Replica, identity: Identity) -> bool {
-    match replica.write_extension(Extension::Identity(identity)).await {
+    match replica
+        .submit(Extension::Identity(identity).into(), None)
+        .await
+    {
         Ok(_) => true,
         Err(WriteError::Rejected(reason)) => {
             tracing::info!(%reason, "cannot share the chain's identity");

@@ -375,7 +375,7 @@ impl Initializer<'_> {
         }
         let imported = import_file(self.backend, path, self.printer).await;
         imported.map_err(Box::new)?;
-        // Members of an earlier version cannot read the record. The next start then finds the blocks in the chain.
+        // Without the record, the next start finds the blocks in the chain.
         if let Err(error) = self.record(StartStep::Imported { file }).await {
             tracing::debug!(%error, "cannot record the import");
         }

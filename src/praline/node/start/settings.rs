@@ -373,18 +373,9 @@ async fn send(backend: &dyn Backend, change: SettingsChange, printer: &Printer) 
         printer.warning(&format!("cannot apply a setting of the config: {reason}"));
     };
     let step = Write::Start(Arc::new(StartStep::Configure(change.clone())));
-    if write_with_retry(backend, step).await.is_ok() {
-        return backend
-            .local()
-            .skipped_settings(&change)
-            .for_each(|reason| warn(&reason));
-    }
-    // Members of an earlier version know single cheats only.
-    let funding = backend.local().funding(&change);
-    for cheat in change.cheats.into_iter().chain(funding) {
-        if let Err(reason) = write_with_retry(backend, Write::Cheat(cheat)).await {
-            warn(&reason);
-        }
+    match write_with_retry(backend, step).await {
+        Ok(()) => (backend.local().skipped_settings(&change)).for_each(|reason| warn(&reason)),
+        Err(reason) => warn(&reason),
     }
 }
 

@@ -1,10 +1,10 @@
 //! Plans cheats, and the entries of a reset.
 
+use super::block_rules::adopt_block_rules;
 use super::{Decision, Leader, Need, Proposal, Refusal, Task, single::Planned, task_for};
-use crate::producer::older;
 use praline_chain::{
     Chain,
-    command::{Answer, Body, Cheat, Outcome, Write},
+    command::{Answer, Body, Cheat, Extension, Outcome, Write},
     memo::part_of,
     state::StateRead as _,
 };
@@ -21,12 +21,14 @@ pub(super) fn cheat(leader: &mut Leader<'_>, cheat: &Cheat) -> Planned {
             | Cheat::SetBlockGasLimit { .. }
             | Cheat::SetNextBlockTimestamp { .. }
     ) {
-        older::adopt_block_rules(leader, &[])?;
+        adopt_block_rules(leader, &[])?;
     }
     if cheat.needs_history() || chain.reverts_to_pruned(cheat) {
         leader.history()?;
     }
-    let extension = older::beside_cheat(leader, cheat)?;
+    let is_snapshot = matches!(cheat, Cheat::Snapshot | Cheat::FurtherSnapshot);
+    let is_first_snapshot = is_snapshot && !chain.appendix().separate_snapshots;
+    let extension = is_first_snapshot.then_some(Extension::SeparateSnapshots);
 
     chain.check_room_for(cheat, &node.limits)?;
     if node.shared.branch.is_some() {
@@ -78,12 +80,7 @@ impl Reset {
     }
 
     fn first_entry(&mut self, leader: &mut Leader<'_>) -> Result<Proposal, Refusal> {
-        let mut cheats = VecDeque::new();
-        for cheat in leader.node.shared.policy.after_reset() {
-            if older::knows_write(leader, Write::Cheat(cheat.clone()))? {
-                cheats.push_back(cheat);
-            }
-        }
+        let mut cheats = VecDeque::from(leader.node.shared.policy.after_reset());
         let spec = leader.chain.configured_spec();
         if spec.dev.clock_from_genesis {
             cheats.push_back(Cheat::SetTime {
@@ -96,7 +93,7 @@ impl Reset {
         let proposal = if leader.chain.sessions().get(&self.request).is_some() {
             after_reset(leader.chain, cheats.pop_front())
         } else {
-            if leader.keeps_wallets() && older::knows_write(leader, empty_blocks(1))? {
+            if leader.keeps_wallets() {
                 self.height = Some(leader.chain.head().header.number);
             }
             cheat(leader, &Cheat::Reset)?.0

@@ -5,7 +5,7 @@ use crate::{
     environment::Environment,
     log::ReplicatedLog,
     pace::Pace,
-    producer::{drafts::Drafts, older::Versions, submission::Submission},
+    producer::{drafts::Drafts, submission::Submission},
     shared::Shared,
 };
 use praline_chain::{
@@ -44,7 +44,6 @@ pub(in crate::producer) struct Node {
 
 /// What a leader knows beside the chain. The next leader can do without all of it.
 pub(in crate::producer) struct Notes {
-    pub(in crate::producer) versions: Versions,
     pub(in crate::producer) drafts: Drafts,
     /// The time of the next interval block, on the monotonic clock.
     pub(in crate::producer) next_interval_ms: Option<u64>,
@@ -152,7 +151,6 @@ impl Node {
 impl Notes {
     pub(in crate::producer) fn new(drafts: Drafts) -> Self {
         Self {
-            versions: Versions::default(),
             drafts,
             next_interval_ms: None,
             stopped_clock_ms: None,
@@ -166,7 +164,6 @@ impl Notes {
     }
 
     pub(in crate::producer) fn end_task(&mut self) {
-        self.versions.forget_answers();
         self.stopped_clock_ms = None;
     }
 

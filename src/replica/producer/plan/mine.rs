@@ -1,10 +1,8 @@
 //! Plans the blocks of a mining request, and those of interval mining.
 
+use super::block_rules::adopt_block_rules;
 use super::{BATCH_BYTES, Decision, Leader, Node, Proposal, Refusal, Task};
-use crate::producer::{
-    drafts::{Asker, Attempt, Lacking},
-    older,
-};
+use crate::producer::drafts::{Asker, Attempt, Lacking};
 use alloy::primitives::B256;
 use praline_chain::{
     BuiltBlock, Chain, Rejection,
@@ -135,7 +133,7 @@ impl Mining {
 
     /// Checks the plan, or finds out how far an earlier attempt has come.
     fn begin(&mut self, leader: &Leader<'_>) -> Result<(), Refusal> {
-        older::adopt_block_rules(leader, &[])?;
+        adopt_block_rules(leader, &[])?;
         let session = leader.chain.sessions().get(&self.request);
         let Some(&Outcome::Mined { first, last }) = session.map(|session| &session.outcome) else {
             return Ok(self.plan.check(leader.chain, leader.now_ms())?);
@@ -237,7 +235,7 @@ impl Task for Mining {
                 shares_time: false,
             };
             let pool = leader.notes.drafts.kept_pool(asker, leader.chain.pool());
-            let range = range(leader, &pool, self.plan.interval_seconds, left - 1)?;
+            let range = range(leader, &pool, self.plan.interval_seconds, left - 1);
             self.may_add_range = false;
             if let Some((proposal, count)) = range {
                 return Ok(self.counted(leader, proposal, count));
@@ -272,16 +270,16 @@ pub(in crate::producer) fn range(
     pool: &Pool,
     interval_seconds: Option<u64>,
     most: u64,
-) -> Result<Option<(Proposal, u64)>, Refusal> {
+) -> Option<(Proposal, u64)> {
     let chain = leader.chain;
     let head = &chain.head().header;
     // A falling base fee may still admit transactions of the pool.
     let is_fee_settled = head.base_fee_per_gas.unwrap_or(0) == chain.next_base_fee();
     if head.gas_used > 0 || !(pool.is_empty() || is_fee_settled) {
-        return Ok(None);
+        return None;
     }
 
-    let interval_seconds = older::step_of_range(leader, step(chain, interval_seconds))?;
+    let interval_seconds = step(chain, interval_seconds);
     // Other requests may have used up numbers or time since the plan was checked.
     let most = most
         .min(chain.blocks_until_chaos())
@@ -292,7 +290,7 @@ pub(in crate::producer) fn range(
         count,
         interval_seconds,
     };
-    Ok((count > 0).then(|| (body.into(), count)))
+    (count > 0).then(|| (body.into(), count))
 }
 
 /// Returns the minimum number of seconds between two blocks.
@@ -307,7 +305,7 @@ fn step(chain: &Chain, interval_seconds: Option<u64>) -> u64 {
 pub(in crate::producer) fn interval_block(
     leader: &mut Leader<'_>,
 ) -> Result<Option<Proposal>, Refusal> {
-    older::adopt_block_rules(leader, &[])?;
+    adopt_block_rules(leader, &[])?;
     leader.before_execution()?;
     leader.with_fewer_in_flight(ENTRIES_MAX)?;
     leader.node.check_room()?;

@@ -7,6 +7,7 @@
 //! and the node that received the write fetches them and sends it again.
 
 mod admission;
+mod block_rules;
 pub(super) mod chaos;
 mod cheats;
 mod leader;
@@ -81,8 +82,6 @@ pub(super) enum Refusal {
 pub(super) enum Need {
     /// Fewer than this many entries are in flight.
     FewerInFlight(usize),
-    /// The members have been asked whether they all know this protocol.
-    Versions(u32),
     /// The chain has an entry with this extension.
     Entry(Box<Extension>),
     /// The chain has an entry with this cheat.

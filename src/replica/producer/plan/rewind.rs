@@ -1,17 +1,14 @@
 //! Plans rollbacks and reorgs.
 
 use super::{Leader, Proposal, Refusal, admission::sign, single::Planned};
-use crate::{
-    producer::older::{self, ReorgForm},
-    router::prepare::{Estimator, estimate, sender_of},
-};
+use crate::router::prepare::{Estimator, estimate, sender_of};
 use alloy::{consensus::Transaction as _, rpc::types::TransactionRequest};
 use praline_chain::{
-    BuiltBlock, Chain, Rejection, RewindError,
+    BuiltBlock, Chain, LaterCheats, Rejection, RewindError,
     archive::StoreError,
     block::ProposedBlock,
     cancel::CancelFlag,
-    command::{Outcome, ReorgTransaction},
+    command::{Body, Extension, Outcome, ReorgTransaction},
     evm::{call::Precision, time_limit::TimeLimit},
     history::History,
     pending::PendingBlock,
@@ -28,7 +25,11 @@ type ByBlock<'a> = HashMap<u64, Vec<&'a ReorgTransaction>>;
 pub(super) fn roll_back(leader: &Leader<'_>, depth: u64) -> Result<Proposal, Refusal> {
     let history = leader.history()?;
     let target = leader.chain.rollback_target(depth, "Rollback", history)?;
-    older::rollback(leader, depth, &target)
+    let rewind = Body::Rewind {
+        depth,
+        blocks: Vec::new(),
+    };
+    Ok(Proposal::from(rewind).with(leader.chain.keeping_earlier_time(&target)))
 }
 
 /// Replaces the newest blocks.
@@ -37,9 +38,8 @@ pub(super) fn reorg(
     depth: u64,
     transactions: &[(ReorgTransaction, u64)],
 ) -> Result<Proposal, Refusal> {
-    let form = ReorgForm::understood(leader)?;
-    let blocks = new_blocks(leader, leader.history()?, depth, transactions, form)?;
-    Ok(form.entry(depth, blocks))
+    let blocks = new_blocks(leader, leader.history()?, depth, transactions)?;
+    Ok(Extension::Reorg(blocks).into())
 }
 
 /// Replaces the newest blocks that are not final by blocks with the same transactions.
@@ -62,7 +62,7 @@ pub(super) fn moved_blocks(
     let last = leader.chain.head().header.number;
     let depth = depth.min(last - leader.chain.finalized_number());
     let transactions = moved(last, depth, earlier, history)?;
-    new_blocks(leader, history, depth, &transactions, ReorgForm::Newest)
+    new_blocks(leader, history, depth, &transactions)
 }
 
 /// Builds the blocks that replace the newest ones.
@@ -71,7 +71,6 @@ fn new_blocks(
     history: &dyn History,
     depth: u64,
     transactions: &[(ReorgTransaction, u64)],
-    form: ReorgForm,
 ) -> Result<Vec<ProposedBlock>, RewindError> {
     let Leader { chain, node, .. } = *leader;
     // The setup is a cost of the process, not of these blocks.
@@ -93,7 +92,6 @@ fn new_blocks(
     let branch = Branch {
         cancel,
         depth,
-        form,
         transactions,
     };
     block_in_place(|| node.limited(|limit| branch.build(chain, history, leader.now_ms(), limit)))
@@ -133,7 +131,6 @@ struct Branch<'a> {
     /// Cancels estimates.
     cancel: CancelFlag,
     depth: u64,
-    form: ReorgForm,
     /// Each with the index of its block.
     transactions: &'a [(ReorgTransaction, u64)],
 }
@@ -153,10 +150,8 @@ impl Branch<'_> {
         if depth == 0 {
             return Ok(Vec::new());
         }
-        let mut branch = chain.rolled_back(depth, self.form.later_cheats(), history)?;
-        if self.form.keeps_next_block() {
-            branch.clear_next_block();
-        }
+        let mut branch = chain.rolled_back(depth, LaterCheats::Kept, history)?;
+        branch.clear_next_block();
         let mut blocks = Vec::new();
         for index in 0..depth {
             let number = target.header.number + 1 + index;

@@ -1,14 +1,12 @@
 //! Adds transactions to the pool, or mines them at once.
 
+use super::block_rules::adopt_block_rules;
 use super::{
     BATCH_BYTES, Decision, Leader, Proposal, Refusal, Task,
     admission::admit,
     mine::{limit_of, unbuildable, warn_of_stopped},
 };
-use crate::producer::{
-    drafts::{Asker, Attempt, Lacking},
-    older,
-};
+use crate::producer::drafts::{Asker, Attempt, Lacking};
 use alloy::{
     consensus::Transaction as _,
     primitives::{B256, map::B256Map},
@@ -87,7 +85,7 @@ impl Sends {
     /// Accepts transactions up to the first one that has the nonce of an accepted one. What happens
     /// to that one depends on whether the other one is mined.
     fn accept(&mut self, leader: &Leader<'_>) -> Result<Option<Decision>, Refusal> {
-        older::adopt_block_rules(leader, &[])?;
+        adopt_block_rules(leader, &[])?;
         self.copy_pool(leader);
         let settings = leader.chain.settings();
         let is_paused = settings.automine && leader.notes.drafts.holds_writes();

@@ -1,7 +1,7 @@
 //! Plans the commands that take one entry.
 
+use super::block_rules::adopt_block_rules;
 use super::{Decision, Leader, Proposal, Refusal, Task, chaos, cheats, rewind};
-use crate::producer::older;
 use praline_chain::{
     Chain, ForkBase, Rejection,
     catalogue::CatalogueChange,
@@ -191,7 +191,7 @@ fn replay(leader: &Leader<'_>) -> Result<Proposal, Refusal> {
 /// Imports the blocks before the first one that is not valid, or as many as the time to build a
 /// block allows. Clients send the others again.
 fn import(leader: &mut Leader<'_>, blocks: &[Arc<ImportedBlock>]) -> Planned {
-    older::adopt_block_rules(leader, blocks)?;
+    adopt_block_rules(leader, blocks)?;
     leader.before_execution()?;
 
     let node = leader.node;

@@ -1,7 +1,8 @@
 //! Takes the steps of an intent, or of a command with rules. Each step is a task of its own.
 
+use super::block_rules::adopt_block_rules;
 use super::{Decision, Leader, Proposal, Refusal, Task, task_for};
-use crate::{producer::older, shared::is_mined};
+use crate::shared::is_mined;
 use praline_chain::{
     Chain,
     command::{Command, Moment, Outcome, Rule, Step},
@@ -37,7 +38,7 @@ impl Steps {
     fn next_step(&mut self, leader: &mut Leader<'_>) -> Result<Step, Refusal> {
         let rules = self.command.rules();
         if !rules.is_empty() {
-            older::adopt_block_rules(leader, &[])?;
+            adopt_block_rules(leader, &[])?;
         }
         if rules
             .iter()

@@ -232,7 +232,7 @@ impl Task for Missed {
         let has_chaos = leader.chain.chaos_urls().next().is_some();
         if self.may_add_range && left >= BUILT_BLOCKS_MAX && !has_chaos {
             let step = self.even_step(leader, left);
-            let range = mine::range(leader, leader.chain.pool(), step, left - 1)?;
+            let range = mine::range(leader, leader.chain.pool(), step, left - 1);
             self.may_add_range = false;
             if let Some((proposal, count)) = range {
                 self.done += count;

@@ -3,10 +3,7 @@
 use super::{Job, Timer, sleep};
 use crate::{
     contact::clocks::span_text,
-    producer::{
-        older,
-        plan::{Decision, Leader, Task, from_fn, once},
-    },
+    producer::plan::{Decision, Leader, Task, from_fn, once},
     shared::Shared,
 };
 use alloy::primitives::B256;
@@ -34,8 +31,6 @@ pub(super) struct OldBlocks {
     keep: KeepHistory,
     /// The time of the next check, on the monotonic clock.
     next_ms: u64,
-    /// Whether the log has the warning about older members.
-    has_warned: bool,
     /// The head when this leader began to wait for a jump of time, and that moment by the monotonic
     /// clock.
     waiting: Option<(u64, u64)>,
@@ -88,14 +83,8 @@ impl Job for OldBlocks {
                 self.hash = checked;
                 return Ok(Decision::Done);
             };
-            if older::is_understood(leader, &extension)? {
-                entries_left -= 1;
-                return Ok(Decision::Propose(extension.into()));
-            }
-            if !std::mem::replace(&mut self.has_warned, true) {
-                tracing::warn!("some history is not pruned while a member runs an older version");
-            }
-            Ok(Decision::Done)
+            entries_left -= 1;
+            Ok(Decision::Propose(extension.into()))
         })))
     }
 }
@@ -183,13 +172,12 @@ impl Job for OldCodes {
             return None;
         }
         Some(Box::new(once(|leader| {
-            let is_understood = older::is_understood(leader, &Extension::FreeCodes(Vec::new()))?;
             let archive = leader.history()?;
             let chain = leader.node.shared.head();
             let unused = block_in_place(|| self.0.search(archive, chain.state(), chain.version()))
                 .inspect_err(|error| tracing::error!(%error, "cannot find the unused codes"))
                 .unwrap_or_default();
-            Ok((is_understood && !unused.is_empty()).then(|| Extension::FreeCodes(unused).into()))
+            Ok((!unused.is_empty()).then(|| Extension::FreeCodes(unused).into()))
         })))
     }
 }
@@ -244,10 +232,7 @@ impl Job for OldOutcomes {
         Some(Box::new(once(move |leader| {
             leader.history()?;
             let count = leader.chain.sessions().worth_keeping(old_age);
-            Ok(match count.map(Extension::KeepOutcomes) {
-                Some(kept) if older::is_understood(leader, &kept)? => Some(kept.into()),
-                _ => None,
-            })
+            Ok(count.map(|count| Extension::KeepOutcomes(count).into()))
         })))
     }
 }

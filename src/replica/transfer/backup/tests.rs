@@ -13,7 +13,9 @@ use praline_chain::{
 };
 
 fn bytes_of(archive: &Archive, spec: &ChainSpec) -> Vec<u8> {
-    let pieces: io::Result<Vec<_>> = backup(archive, spec).unwrap().collect();
+    let pieces: io::Result<Vec<_>> = backup(&archive.swept_snapshot().unwrap(), spec, None)
+        .unwrap()
+        .collect();
     pieces.unwrap().concat()
 }
 

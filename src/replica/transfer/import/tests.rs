@@ -28,7 +28,11 @@ impl std::fmt::Debug for Behind {
 }
 
 impl Backend for Behind {
-    fn write(&self, _: Write) -> BoxFuture<'_, Result<Outcome, WriteError>> {
+    fn submit(
+        &self,
+        _: praline_chain::command::Command,
+        _: Option<praline_types::RequestId>,
+    ) -> BoxFuture<'_, Result<Outcome, WriteError>> {
         // The leader has the block already, so the block does not fit on its head.
         let bad = BadBlock {
             number: 1,

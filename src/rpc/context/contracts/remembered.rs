@@ -184,7 +184,8 @@ impl Additions {
     pub(crate) async fn write(self, main: &dyn Backend) -> Result<(), WriteError> {
         for [sources, contracts] in self.parts {
             let change = Arc::new(ContractsChange::Remember { sources, contracts });
-            main.write_extension(Extension::Contracts(change)).await?;
+            main.submit(Extension::Contracts(change).into(), None)
+                .await?;
         }
         Ok(())
     }

@@ -74,7 +74,7 @@ impl Provider {
         let chain = self.chain.upgrade();
         let chain = chain.ok_or_else(|| super::unknown(&self.name))?;
         let extension = Extension::Chaos(step);
-        chain.backend.write_extension(extension).await?;
+        chain.backend.submit(extension.into(), None).await?;
         Ok(())
     }
 }

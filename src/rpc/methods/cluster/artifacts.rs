@@ -105,7 +105,7 @@ async fn forget(call: Call) -> RpcResult {
     let removed = main.archive().remembered_size()?.contracts;
     let change = Arc::new(ContractsChange::Forget);
     call.writer_of(main)?
-        .write_extension(Extension::Contracts(change))
+        .submit(Extension::Contracts(change).into(), None)
         .await?;
     Ok(Json::object(|o| o.number("removed", removed)))
 }

@@ -108,9 +108,6 @@ async fn fund(call: &Call, token: Address, accounts: Accounts, amount: Amount) -
     for account in accounts.0 {
         cheats.push(erc20::balance_change(call, token, account, amount).await?);
     }
-    if matches!(amount, Amount::Added(_)) && call.add_to_slots_singly(&cheats).await? {
-        return head_hash(call).await;
-    }
     write(call, Extension::AccountCheats(cheats)).await
 }
 
@@ -160,7 +157,7 @@ async fn write(call: &Call, command: impl Into<Command>) -> RpcResult {
 async fn head_hash(call: &Call) -> RpcResult {
     Ok(Json::data(match call.outcome() {
         Some(Outcome::Transaction(head)) => head,
-        // The call had nothing to write, or a member of an older version has written for it.
+        // The call had nothing to write.
         _ => call.chain().await?.head().hash,
     }))
 }

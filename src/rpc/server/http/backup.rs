@@ -101,7 +101,7 @@ pub(super) async fn respond(
             Some(chains) => chains.snapshot()?,
             None => archive.swept_snapshot()?,
         };
-        backup::backup_of_snapshot(&snapshot, chain.configured_spec(), cluster)
+        backup::backup(&snapshot, chain.configured_spec(), cluster)
     };
     let made = tokio::task::spawn_blocking(make).await;
     let internal = |error: String| (StatusCode::INTERNAL_SERVER_ERROR, error);

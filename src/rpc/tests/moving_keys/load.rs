@@ -99,7 +99,7 @@ impl Load {
         let balance = U256::from(u128::MAX);
         let cheats = cheats.map(|address| Cheat::SetBalance { address, balance });
         let funding = Extension::AccountCheats(cheats.collect());
-        world.backend.write_extension(funding).await.unwrap();
+        world.backend.submit(funding.into(), None).await.unwrap();
         let impersonation = json!([true]);
         world
             .ask(0, "anvil_autoImpersonateAccount", impersonation)

@@ -5,7 +5,7 @@ use parking_lot::Mutex;
 use praline_chain::{
     Chain,
     archive::Archive,
-    command::{Extension, Outcome, Write},
+    command::{Command, Outcome},
     facts::{Certainty, FactKey},
 };
 use praline_replica::{
@@ -15,6 +15,7 @@ use praline_replica::{
     upstream::ForkTarget,
 };
 use praline_types::MemberId;
+use praline_types::RequestId;
 use std::sync::Arc;
 
 /// A replica with a gate before and after each of its asynchronous operations.
@@ -89,12 +90,12 @@ impl GatedBackend {
 }
 
 impl Backend for GatedBackend {
-    fn write(&self, write: Write) -> BoxFuture<'_, Result<Outcome, WriteError>> {
-        self.between_gates(self.replica.write(write))
-    }
-
-    fn write_extension(&self, extension: Extension) -> BoxFuture<'_, Result<Outcome, WriteError>> {
-        self.between_gates(self.replica.write_extension(extension))
+    fn submit(
+        &self,
+        command: Command,
+        _: Option<RequestId>,
+    ) -> BoxFuture<'_, Result<Outcome, WriteError>> {
+        self.between_gates(self.replica.submit(command, None))
     }
 
     fn read(&self) -> BoxFuture<'_, Result<Arc<Chain>, ReadError>> {

@@ -163,10 +163,6 @@ async fn a_publication_is_checked_and_stored_once_until_it_is_forgotten() {
     let forgotten = servers.call(1, "cluster_forgetContracts", json!([]));
     assert_eq!(forgotten.await, json!({"removed": 1}));
     assert_eq!(frame(&servers, 3).await["contract"], Value::Null);
-    servers.cluster.set_protocol(&[3], 2);
-    let refused = servers.error(1, "cluster_publish", json!([publication()]));
-    let (_, message) = refused.await;
-    assert!(message.contains("cannot remember contracts"), "{message}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -3,7 +3,7 @@
 use super::*;
 use crate::{
     block::BlockRecord,
-    command::{Body, Cheat, Command, Write},
+    command::{Body, Cheat},
     dump::FactsFile,
     facts::Facts,
     spec::ForkSchedule,
@@ -401,14 +401,6 @@ fn version_0_2_can_read_only_the_forks_without_details() {
         );
         let start = postcard::to_stdvec(&(ids, &base.facts, &base.shown, false, variant)).unwrap();
         assert!(postcard::to_stdvec(&base).unwrap().starts_with(&start));
-        let command = Command::Write(Write::Fork {
-            base: Arc::new(base.clone()),
-            only_new: false,
-        });
-        assert_eq!(
-            (command.requirement().protocol(), command.downgrade()),
-            (format, None)
-        );
         let record = crate::ForkRecord {
             base,
             added: Vec::new(),

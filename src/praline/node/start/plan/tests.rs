@@ -14,9 +14,7 @@ const RANDOM_ID: ClusterId = B256::repeat_byte(0xdd);
 const JOINED: ClusterId = B256::repeat_byte(0xcc);
 
 fn config<const N: usize>(flags: [(&'static str, &'static str); N]) -> Config {
-    crate::config::Config::generate(&[[1; 32], [2; 32]], 0, &Settings::from(flags))
-        .unwrap()
-        .into()
+    crate::config::Config::generate(&[[1; 32], [2; 32]], 0, &Settings::from(flags)).unwrap()
 }
 
 /// Returns the config with which the chain in the directories began.

@@ -311,7 +311,7 @@ impl Filters {
 
 async fn publish(main: &dyn Backend, notice: &Notice) -> Result<(), WriteError> {
     let notice: Bytes = peers::encode(notice);
-    main.write_extension(Extension::Notice(notice))
+    main.submit(Extension::Notice(notice).into(), None)
         .await
         .map(drop)
 }
@@ -324,7 +324,7 @@ pub(crate) async fn create(
 ) -> Result<Option<String>, RpcError> {
     let (filters, owner) = (&call.filters, Owner::from(&call.caller));
     // With `reads = "local"`, a node serves filters without a majority.
-    if !filters.finds_contact(peers).await || peers.all().iter().any(|peer| peer.is_older) {
+    if !filters.finds_contact(peers).await {
         return Ok(None);
     }
     let admit = || {
@@ -346,7 +346,7 @@ pub(crate) async fn create(
     )
     .await
     {
-        // A member that is down runs an earlier version.
+        // The filter then stays with this member.
         Err(WriteError::Rejected(_)) => return Ok(None),
         published => published?,
     }
