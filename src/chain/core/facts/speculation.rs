@@ -93,13 +93,11 @@ impl Speculation {
         missing.len() > self.allowance && missing.len() < GUESSES_MAX
     }
 
-    /// Lets the next round have all leading keys that a run with other guesses has also missed.
+    /// Lets the next round have the leading keys that a run with other guesses has read in the same
+    /// order. Further reads between them show a loop that a real value may end, such as a swap's.
     pub fn compare(&mut self, missing: &[FactKey], with_other_guesses: &[FactKey]) {
-        let others: HashSet<_> = with_other_guesses.iter().collect();
-        self.confirmed = missing
-            .iter()
-            .take_while(|key| others.contains(key))
-            .count();
+        let pairs = missing.iter().zip(with_other_guesses);
+        self.confirmed = pairs.take_while(|(key, other)| key == other).count();
     }
 
     /// Returns the keys to fetch, given the unknown keys of the newest run in order. `None`: the request needs more
@@ -180,6 +178,15 @@ mod tests {
             speculation.compare(&keys, &keys[..reached]);
             assert_eq!(speculation.next_round(&keys).unwrap(), keys[..expected]);
         }
+    }
+
+    #[test]
+    fn keys_between_which_the_second_run_reads_others_stay_guesses() {
+        let all: Vec<_> = (0..400).map(FactKey::BlockHash).collect();
+        let keys: Vec<_> = (0..400).step_by(2).map(FactKey::BlockHash).collect();
+        let mut speculation = Speculation::new(25_000);
+        speculation.compare(&keys, &all);
+        assert_eq!(speculation.next_round(&keys).unwrap(), keys[..32]);
     }
 
     #[test]
