@@ -11,7 +11,6 @@ use super::{
     log_file::LogFile,
     queue,
     style::{Mark, Style},
-    time::rfc_3339,
 };
 use praline_types::{ByteBudget, Reservation};
 use std::{
@@ -24,7 +23,7 @@ use std::{
         mpsc::{Sender, channel},
     },
     thread,
-    time::{Duration, Instant, SystemTime, UNIX_EPOCH},
+    time::{Duration, Instant},
 };
 
 /// The capacity of the queue in lines; the rest are dropped.
@@ -406,10 +405,7 @@ fn put(output: &mut impl Write, batch: &mut Vec<u8>) {
 
 /// Puts the time before each line of a text, and removes colours.
 fn with_times(text: &str) -> Vec<u8> {
-    let since = SystemTime::now()
-        .duration_since(UNIX_EPOCH)
-        .unwrap_or_default();
-    let time = rfc_3339(u64::try_from(since.as_millis()).unwrap_or(u64::MAX));
+    let time = format!("{:.3}", jiff::Timestamp::now());
     let plain = without_colors(text);
     let mut out = String::with_capacity(plain.len() + 32);
     for line in plain.split('\n') {

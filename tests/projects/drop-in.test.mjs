@@ -13,7 +13,7 @@ const SOMEONE = `0x${'12'.repeat(20)}`;
 const ENCODINGS = [
   (/** @type {string} */ text) => Buffer.from(`\ufeff${text}`),
   (/** @type {string} */ text) => Buffer.from(`\ufeff${text}\r\n`, 'utf16le'),
-  (/** @type {string} */ text) => Buffer.from(text, 'utf16le').swap16(),
+  (/** @type {string} */ text) => Buffer.from(`\ufeff${text}`, 'utf16le').swap16(),
 ];
 
 /** @type {(t: import('node:test').TestContext, content: string | Buffer) => string} */

@@ -9,36 +9,26 @@ use std::{
 
 /// Reads a file in UTF-8 or UTF-16.
 pub(crate) fn read(path: &Path) -> io::Result<String> {
-    decode(fs::read(path)?)
+    decode(&fs::read(path)?)
 }
 
 /// Reads at most `bytes_max` bytes of UTF-8 or UTF-16.
 pub(crate) fn read_from(source: impl Read, bytes_max: u64) -> io::Result<String> {
     let mut bytes = Vec::new();
     source.take(bytes_max).read_to_end(&mut bytes)?;
-    decode(bytes)
+    decode(&bytes)
 }
 
-/// Decodes UTF-8 or UTF-16, and drops a byte order mark. Without one, UTF-16 is detected by the zero byte of the first
-/// character, which is ASCII in JSON and TOML.
-pub(crate) fn decode(bytes: Vec<u8>) -> io::Result<String> {
-    let utf16 = |unit: fn([u8; 2]) -> u16| {
-        let (pairs, rest) = bytes.as_chunks();
-        let text =
-            char::decode_utf16(pairs.iter().copied().map(unit)).collect::<Result<String, _>>();
-        text.ok().filter(|_| rest.is_empty())
-    };
-    let text = match bytes[..] {
-        [0xff, 0xfe, ..] | [1..=255, 0, ..] => utf16(u16::from_le_bytes),
-        [0xfe, 0xff, ..] | [0, 1..=255, ..] => utf16(u16::from_be_bytes),
-        _ => String::from_utf8(bytes).ok(),
-    };
-    let problem = "the file is not text in UTF-8 or UTF-16; save it as UTF-8";
-    let mut text = text.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, problem))?;
-    if text.starts_with('\u{feff}') {
-        text.remove(0);
+/// Decodes UTF-8, or the encoding that a byte order mark names.
+pub(crate) fn decode(bytes: &[u8]) -> io::Result<String> {
+    let (text, _, has_errors) = encoding_rs::UTF_8.decode(bytes);
+    // UTF-16 without a mark is valid UTF-8, but no text has zero bytes.
+    if has_errors || text.contains('\0') {
+        let problem =
+            "the file is neither UTF-8 nor UTF-16 with a byte order mark; save it as UTF-8";
+        return Err(io::Error::new(io::ErrorKind::InvalidData, problem));
     }
-    Ok(text)
+    Ok(text.into_owned())
 }
 
 /// Returns the likely cause of a syntax error in a line of TOML, if it is one that people cannot see.

@@ -2,6 +2,7 @@
 
 use super::error::Problem;
 use alloy::primitives::{Address, Bytes, hex};
+use jiff::{fmt::temporal::Pieces, tz::Offset};
 use serde::{Deserialize, Deserializer, de};
 use std::{fmt, marker::PhantomData, str::FromStr};
 
@@ -251,49 +252,27 @@ impl FromStr for ExtraData {
 
 /// Reads a date in the format of RFC 3339 as Unix seconds. Time and zone are optional.
 fn parse_date(text: &str) -> Option<u64> {
-    let (date, time) = match text.split_once(['T', ' ']) {
-        Some((date, time)) => (date, time),
-        None => (text, "00:00:00Z"),
-    };
-    let field = |text: &str, digits: usize| {
-        let is_number = text.len() == digits && text.bytes().all(|b| b.is_ascii_digit());
-        is_number.then(|| text.parse::<i64>().ok()).flatten()
-    };
-    let mut parts = date.splitn(3, '-');
-    let year = field(parts.next()?, 4)?;
-    let month = field(parts.next()?, 2).filter(|month| (1..=12).contains(month))?;
-    let day = field(parts.next()?, 2).filter(|day| (1..=31).contains(day))?;
-    let (clock, offset_seconds) = split_zone(time)?;
-    let mut parts = clock.split(['.']).next()?.splitn(3, ':');
-    let hour = field(parts.next()?, 2).filter(|hour| *hour < 24)?;
-    let minute = field(parts.next()?, 2).filter(|minute| *minute < 60)?;
-    let second = match parts.next() {
-        Some(second) => field(second, 2).filter(|second| *second < 60)?,
-        None => 0,
-    };
-    // The days since 1970 are computed with years that begin in March (H. Hinnant, "chrono-Compatible Low-Level Date
-    // Algorithms").
-    let shifted = if month <= 2 { year - 1 } else { year };
-    let era = shifted.div_euclid(400);
-    let year_of_era = shifted.rem_euclid(400);
-    let day_of_year = (153 * ((month + 9) % 12) + 2) / 5 + day - 1;
-    let day_of_era = year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year;
-    let days = era * 146_097 + day_of_era - 719_468;
-    let seconds = days * 86_400 + hour * 3600 + minute * 60 + second - offset_seconds;
-    u64::try_from(seconds).ok()
+    let pieces = Pieces::parse(text).ok()?;
+    let offset = pieces.to_numeric_offset().unwrap_or(Offset::UTC);
+    let civil = pieces.date().to_datetime(pieces.time().unwrap_or_default());
+    u64::try_from(offset.to_timestamp(civil).ok()?.as_second()).ok()
 }
 
-/// Splits a time of day from its zone, in seconds ahead of UTC. The default is UTC.
-fn split_zone(time: &str) -> Option<(&str, i64)> {
-    if let Some(clock) = time.strip_suffix(['Z', 'z']) {
-        return Some((clock, 0));
+#[cfg(test)]
+mod tests {
+    use super::parse_date;
+
+    #[test]
+    fn only_dates_and_zones_that_exist_are_read() {
+        for (text, seconds) in [
+            ("2024-02-29", Some(1_709_164_800)),
+            ("2024-02-29 01:30", Some(1_709_170_200)),
+            ("2024-02-29T01:30:00.9+01:30", Some(1_709_164_800)),
+            ("2026-02-31", None),
+            ("2026-01-01T00:00:00+99:99", None),
+            ("1969-12-31", None),
+        ] {
+            assert_eq!(parse_date(text), seconds, "{text}");
+        }
     }
-    let Some(place) = time.rfind(['+', '-']) else {
-        return Some((time, 0));
-    };
-    let (clock, zone) = time.split_at(place);
-    let (hours, minutes) = zone.get(1..)?.split_once(':')?;
-    let seconds = hours.parse::<i64>().ok()? * 3600 + minutes.parse::<i64>().ok()? * 60;
-    let sign = if zone.starts_with('-') { -1 } else { 1 };
-    Some((clock, sign * seconds))
 }

@@ -20,7 +20,8 @@ pub(super) fn json(mut file: Box<dyn BufRead>) -> io::Result<Box<dyn Read>> {
     }
     let mut bytes = Vec::new();
     file.read_to_end(&mut bytes)?;
-    let text = text::decode(bytes)?;
+    let text = text::decode(&bytes)?;
+    drop(bytes);
     let Some(digits) = text.trim().trim_matches('"').strip_prefix("0x") else {
         return Ok(Box::new(Cursor::new(text)));
     };
