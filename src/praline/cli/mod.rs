@@ -34,6 +34,7 @@ mod instances;
 mod keys;
 mod like;
 mod member;
+mod node_choice;
 mod owner;
 mod project;
 mod publish;
@@ -286,12 +287,13 @@ fn start_output(display: &DisplayConfig, imitates: bool) -> Result<Printer, CliE
 }
 
 fn run(task: Task, printer: &Printer) -> Result<(), CliError> {
-    let tool = match task {
+    let mut tool = match task {
         Task::Cluster(cluster) => return cluster.run(printer),
         Task::Member(member) => return member.run(printer),
         Task::Detach => return instances::detach(printer),
         Task::Tool(tool) => tool,
     };
+    node_choice::choose_node(&mut tool)?;
     match tool {
         // `plan` turns this command into `Task::Member`.
         Command::Node(_) => Ok(()),

@@ -56,12 +56,12 @@ const LEARNER: &str = "learner";
 
 /// A node and its response.
 #[derive(Debug)]
-struct Row {
+pub(super) struct Row {
     name: String,
     url: String,
-    response: Result<Status, String>,
+    pub(super) response: Result<Status, String>,
     /// The node responds, but not to this client.
-    refuses: bool,
+    pub(super) refuses: bool,
 }
 
 impl Row {
@@ -74,7 +74,7 @@ impl Row {
 }
 
 /// Returns the name and the URL of each member in the config.
-fn configured_members(flag: &ConfigFlag) -> Result<Vec<(String, String)>, CliError> {
+pub(super) fn configured_members(flag: &ConfigFlag) -> Result<Vec<(String, String)>, CliError> {
     let config = Config::find(flag.path.as_deref(), &Settings::default())?;
     let members = config
         .members
@@ -186,7 +186,7 @@ impl StartWait {
     }
 }
 
-async fn request_status(name: String, url: String) -> Row {
+pub(super) async fn request_status(name: String, url: String) -> Row {
     let response = client::ask(&url, client::QUICK, async |node| node.status().await).await;
     let refuses = matches!(
         response,
@@ -347,13 +347,9 @@ fn check_agreement(rows: &[Row]) -> Result<(), StatusError> {
     }
 }
 
-const TITLES: [&str; 15] = [
+const TITLES: [&str; 11] = [
     "NODE",
     "ROLE",
-    "TERM",
-    "LEADER",
-    "COMMIT",
-    "APPLIED",
     "HEAD",
     "HASH",
     "LAG",
@@ -368,7 +364,7 @@ const TITLES: [&str; 15] = [
 fn table(rows: &[Row]) -> String {
     let newest = newest_commit(rows);
     let mut cells: Vec<[String; TITLES.len()]> = vec![TITLES.map(str::to_owned)];
-    let mut notes = Vec::new();
+    let mut notes = Vec::from_iter(leader_text(rows));
     for row in rows {
         match &row.response {
             Ok(status) => {
@@ -416,6 +412,28 @@ fn table(rows: &[Row]) -> String {
     lines.join("\n")
 }
 
+/// Names the leader of the newest term, with its URL.
+fn leader_text(rows: &[Row]) -> Option<String> {
+    let responses = rows
+        .iter()
+        .filter_map(|row| Some((row, row.response.as_ref().ok()?)));
+    let (row, status) = responses
+        .filter(|(_, status)| status.leader.as_ref() == Some(&status.node))
+        .max_by_key(|(_, status)| status.term)?;
+    // The members that were reached through another one have its URL.
+    let is_relayed = rows.iter().find(|other| other.url == row.url)?.name != row.name;
+    let url = if is_relayed {
+        let member = status
+            .members
+            .iter()
+            .find(|member| member.name == row.name)?;
+        format!("http://{}", member.rpc_address)
+    } else {
+        row.url.clone()
+    };
+    Some(format!("{} leads, at {url}", row.name))
+}
+
 fn line(row: &Row, status: &Status, newest: u64) -> [String; TITLES.len()] {
     let others = status
         .members
@@ -428,10 +446,6 @@ fn line(row: &Row, status: &Status, newest: u64) -> [String; TITLES.len()] {
     [
         row.name.clone(),
         status.role.clone().unwrap_or_else(|| "-".to_owned()),
-        status.term.to_string(),
-        status.leader.clone().unwrap_or_else(|| "none".to_owned()),
-        status.commit_index.to_string(),
-        status.applied_index.to_string(),
         status.head.number.to_string(),
         status.head.hash.to_string().chars().take(10).collect(),
         newest.saturating_sub(status.applied_index).to_string(),

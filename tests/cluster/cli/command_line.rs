@@ -410,6 +410,18 @@ async fn status_shows_the_leader_and_unreachable_members() {
         .lines()
         .find(|line| line.to_lowercase().contains("leader") && line.contains(&leader));
     assert!(leads.is_some(), "{}", shown.stdout);
+    let led = cluster
+        .nodes
+        .iter()
+        .find(|node| node.name == leader)
+        .unwrap();
+    let named = format!("{leader} leads, at http://{}", led.rpc);
+    assert!(shown.stdout.contains(&named), "{}", shown.stdout);
+    assert!(
+        shown.stdout.lines().all(|line| line.len() <= 100),
+        "{}",
+        shown.stdout
+    );
     let gone = cluster.follower().await;
     cluster.nodes[gone].kill().await;
     let shown = run(

@@ -38,11 +38,11 @@ async fn status_and_metrics_show_disk_branches_and_snapshots() {
         .map(|line| line.split_whitespace().collect())
         .collect();
     assert_eq!(
-        rows[0][10..],
+        rows[0][6..],
         ["DISK", "FREE", "FIRST", "BRANCHES", "SNAPSHOTS"]
     );
     assert!(
-        rows[1][10].ends_with("iB") && rows[1][12..] == ["7", "2", "3"],
+        rows[1][6].ends_with("iB") && rows[1][8..] == ["7", "2", "3"],
         "{table}"
     );
 
@@ -92,4 +92,26 @@ async fn a_node_warns_before_its_disk_is_full() {
     let url = format!("http://{}", node.rpc);
     let shown = run(dir.path(), ["status", "--url", &url]).await.stdout;
     assert!(shown.contains("node1 is low on disk space"), "{shown}");
+}
+
+#[tokio::test]
+async fn commands_find_a_member_of_their_config_while_the_first_one_is_down() {
+    let mut cluster = crate::harness::Cluster::three().await;
+    cluster.nodes[0].kill().await;
+    cluster.nodes[1]
+        .call_until_leader("evm_mine", json!([]))
+        .await;
+    for command in [
+        "backup chain.backup",
+        "chain create a",
+        "snapshot list",
+        "token list",
+        "export chain.rlp",
+    ] {
+        let words = command.split(' ').chain(["--config", "cluster.toml"]);
+        let ended = run(cluster.dir(), words).await;
+        assert!(ended.status.success(), "{command}: {}", ended.stderr);
+    }
+    let chains = cluster.nodes[2].ask("chain_list", json!([])).await;
+    assert_eq!(chains[0]["name"], "a");
 }

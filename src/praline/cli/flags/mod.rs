@@ -37,8 +37,8 @@ pub(super) use proof::{BackupFlags, ReplayFlags, RestoreFlags, VerifyFlags};
 pub(super) use settings::key_of;
 pub(super) use tools::{
     BrowserFlags, ConfigFlag, CoverageFlags, ExportFlags, ForkAction, ForkExportFlags, GasFlags,
-    GatewayFlags, InitFlags, InstancesAction, KeysFlags, PublishFlags, SimFlags, SnapshotAction,
-    StatusFlags, TokenAction, TraceFlags, TransferFlags,
+    GatewayFlags, InitFlags, InstancesAction, KeysFlags, OneNode, PublishFlags, SimFlags,
+    SnapshotAction, StatusFlags, TokenAction, TraceFlags, TransferFlags,
 };
 pub(super) use values::random_phrase;
 

@@ -273,15 +273,20 @@ pub(in crate::cli) enum SnapshotAction {
 /// Names the running node.
 #[derive(Debug, Args)]
 pub(in crate::cli) struct OneNode {
-    /// HTTP or HTTPS URL of a running node. Append /t/TOKEN to send a token, and /chain/NAME to select a chain
+    /// HTTP or HTTPS URL of a running node. Append /t/TOKEN to send a token, and /chain/NAME to select a chain [default: the first member of the config that works]
     #[arg(
-        short,
-        long,
+        short = 'u',
+        long = "url",
+        id = "url",
         short_alias = 'r',
         value_name = "URL",
-        env = "PRALINE_URL",
-        default_value = "http://127.0.0.1:8545"
+        env = "PRALINE_URL"
     )]
+    pub(in crate::cli) named: Option<String>,
+    #[command(flatten)]
+    pub(in crate::cli) config: ConfigFlag,
+    /// The URL that [`choose_node`](crate::cli::node_choice::choose_node) has chosen.
+    #[arg(skip)]
     pub(in crate::cli) url: String,
 }
 
