@@ -88,7 +88,7 @@ impl StateMachine {
         progress: Progress,
         workers: Workers,
         parts: Parts,
-    ) -> Result<Self, postcard::Error> {
+    ) -> Result<Self, Box<dyn std::error::Error + Send + Sync>> {
         let stored = application.applied_state();
         let (applied, membership) = if stored.position.is_some() {
             decode_record(&stored.record)?
@@ -106,7 +106,7 @@ impl StateMachine {
             }),
             workers,
             applied,
-            membership_bytes: postcard::to_stdvec(&membership)?,
+            membership_bytes: postcard::to_vec(&membership)?,
             membership,
             identity,
             parts,
@@ -141,8 +141,7 @@ impl StateMachine {
     ) -> io::Result<Work<RT>> {
         if let EntryContent::Membership(membership) = &entry.payload {
             self.membership = StoredMembership::new(Some(entry.log_id), membership.clone());
-            self.membership_bytes =
-                postcard::to_stdvec(&self.membership).map_err(io::Error::other)?;
+            self.membership_bytes = postcard::to_vec(&self.membership).map_err(io::Error::other)?;
         }
         if let EntryContent::Normal(payload) = &entry.payload {
             self.parts.add(entry.log_id.index, payload.0.len());
@@ -164,7 +163,8 @@ impl StateMachine {
     fn record(&self, log_id: &LogId) -> io::Result<Vec<u8>> {
         let cluster = self.identity.settled();
         let mut record = Vec::with_capacity(self.membership_bytes.len() + 56);
-        record = postcard::to_extend(&Some(log_id), record).map_err(io::Error::other)?;
+        record =
+            postcard::serialize_with_flavor(&Some(log_id), record).map_err(io::Error::other)?;
         record.extend_from_slice(&self.membership_bytes);
         record.extend_from_slice(cluster.as_ref().map_or(&[], |id| id.as_slice()));
         Ok(record)
@@ -273,7 +273,7 @@ pub fn member_in(record: &[u8], id: MemberId) -> Option<Member> {
 
 pub(super) fn decode_record(
     record: &[u8],
-) -> Result<(Option<LogId>, StoredMembership), postcard::Error> {
+) -> Result<(Option<LogId>, StoredMembership), crate::DecodeError> {
     postcard::from_bytes(record)
 }
 
@@ -336,8 +336,7 @@ impl<RT: AsyncRuntime> RaftStateMachine<TypeConfig<RT>> for StateMachine {
         let Some(last) = meta.last_log_id else {
             return Ok(());
         };
-        let membership_bytes =
-            postcard::to_stdvec(&meta.last_membership).map_err(io::Error::other)?;
+        let membership_bytes = postcard::to_vec(&meta.last_membership).map_err(io::Error::other)?;
         self.membership = meta.last_membership.clone();
         self.membership_bytes = membership_bytes;
         let stored = AppliedState {

@@ -24,3 +24,7 @@ pub enum ConsensusError {
     #[error("{0}")]
     Storage(String),
 }
+
+/// The reason why stored or received bytes cannot be decoded.
+pub type DecodeError =
+    postcard::DeserializerError<postcard::UnexpectedEnd, std::convert::Infallible>;

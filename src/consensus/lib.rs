@@ -47,7 +47,7 @@ pub use application::{
     Application, ApplicationError, AppliedState, CheckpointWork, SnapshotSource,
 };
 pub use config::{ConsensusConfig, MAX_APPEND_BYTES, MAX_ENTRY_BYTES};
-pub use error::ConsensusError;
+pub use error::{ConsensusError, DecodeError};
 pub use handle::Consensus;
 pub use log::{
     entries::EntryWindow,

@@ -204,7 +204,7 @@ struct Permit(Arc<AtomicUsize>);
 impl Permit {
     fn take(in_flight: &Arc<AtomicUsize>, limit: usize) -> Option<Self> {
         in_flight
-            .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |count| {
+            .try_update(Ordering::Relaxed, Ordering::Relaxed, |count| {
                 (count < limit).then_some(count + 1)
             })
             .ok()

@@ -93,7 +93,7 @@ impl Application for List {
     fn checkpoint(&self) -> Result<(AppliedState, Arc<dyn SnapshotSource>), ApplicationError> {
         let now = self.now.lock().unwrap().clone();
         *self.disk.lock().unwrap() = now.clone();
-        let copy = postcard::to_stdvec(&now.items).unwrap();
+        let copy = postcard::to_vec(&now.items).unwrap();
         Ok((now.stored, Arc::new(Copy(copy))))
     }
 

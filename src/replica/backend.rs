@@ -235,7 +235,7 @@ impl Backend for Replica {
         let own = own.or_else(|| inner.config.members.get(&inner.config.id));
         ClusterStatus {
             node: inner.config.id,
-            name: own.map(|member| member.name.clone()).unwrap_or_default(),
+            name: own.map_or_default(|member| member.name.clone()),
             role: status.view.role,
             votes: status.votes,
             leader: status.view.leader,

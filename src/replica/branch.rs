@@ -96,9 +96,7 @@ impl Replica {
             archive: Arc::new(archive),
             config,
             main: main.unwrap_or_else(|| Arc::new(inner.router.clone())),
-            parts: branch
-                .map(|branch| branch.account.lend())
-                .unwrap_or_default(),
+            parts: branch.map_or_default(|branch| branch.account.lend()),
         })
     }
 }

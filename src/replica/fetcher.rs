@@ -79,7 +79,7 @@ impl Fetcher {
                 own.last_server.clone(),
             )
         };
-        let (own, responses, last_server) = parent.map(inherit).unwrap_or_default();
+        let (own, responses, last_server) = parent.map_or_default(inherit);
         Self {
             own,
             log: parent.map_or(log, |parent| &parent.log).clone(),
@@ -241,7 +241,7 @@ impl Fetcher {
     /// Returns what remembered responses depend on: the block, the providers, and the last reset. A dev chain may have
     /// changed by then under the same hash.
     fn source(&self, at: ForkPoint) -> alloy::primitives::B256 {
-        let providers = self.own().map(|own| own.providers()).unwrap_or_default();
+        let providers = self.own().map_or_default(|own| own.providers());
         keccak256(
             [
                 at.hash,

@@ -189,7 +189,7 @@ impl From<ProposeError> for Submitted {
 }
 
 pub(super) fn encode<T: Serialize>(message: &T) -> Result<Bytes, MessageError> {
-    postcard::to_stdvec(message)
+    postcard::to_vec(message)
         .map(Into::into)
         .map_err(unreadable)
 }

@@ -72,11 +72,13 @@ impl WireStored {
             chain: chain.into(),
         };
         // Encoding to memory cannot fail. An empty checkpoint would be refused at the next start.
-        postcard::to_stdvec(&wire).unwrap_or_default()
+        postcard::to_vec(&wire).unwrap_or_default()
     }
 
     /// Decodes a checkpoint and the positions of its chain.
-    pub(crate) fn decode(bytes: &[u8]) -> Result<(Self, Positions), postcard::Error> {
+    pub(crate) fn decode(
+        bytes: &[u8],
+    ) -> Result<(Self, Positions), praline_consensus::DecodeError> {
         let (wire, rest) = postcard::take_from_bytes::<Self>(bytes)?;
         let trailer = if rest.is_empty() {
             Trailer::default()
@@ -138,7 +140,7 @@ impl StoredChain {
         let trailer = Trailer {
             positions: self.positions.to_list(),
         };
-        postcard::to_extend(&trailer, bytes).unwrap_or_default()
+        postcard::serialize_with_flavor(&trailer, bytes).unwrap_or_default()
     }
 }
 
@@ -197,7 +199,7 @@ impl SnapshotSource for PeerSnapshot {
             postcard::take_from_bytes::<WireStored>(&stored).map_err(io::Error::other)?;
         let whole = block_in_place(|| self.0.whole_checkpoint(&wire.chain));
         wire.chain = whole.map_err(io::Error::other)?.into();
-        let mut checkpoint = postcard::to_stdvec(&wire).map_err(io::Error::other)?;
+        let mut checkpoint = postcard::to_vec(&wire).map_err(io::Error::other)?;
         checkpoint.extend_from_slice(trailer);
         self.0.peer_chunks(checkpoint)
     }

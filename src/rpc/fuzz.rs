@@ -66,8 +66,7 @@ impl Server {
         let caller = Caller::local(self.endpoint.context());
         let response = self.runtime.block_on(self.endpoint.dispatch(body, &caller));
         let text = response
-            .map(|response| String::from_utf8_lossy(&response.into_text()).into_owned())
-            .unwrap_or_default();
+            .map_or_default(|response| String::from_utf8_lossy(&response.into_text()).into_owned());
 
         assert!(
             !text.contains(INTERNAL_ERROR),

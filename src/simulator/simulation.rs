@@ -114,10 +114,7 @@ impl Simulation {
         };
         let (trace, now) = run.end();
         let cluster = self.cluster.borrow_mut().take();
-        let statistics = cluster
-            .as_ref()
-            .map(scenario::statistics)
-            .unwrap_or_default();
+        let statistics = cluster.as_ref().map_or_default(scenario::statistics);
         let error = error.map(|error| match error {
             RunError::NothingToDo => "deadlock: all tasks wait for each other".to_owned(),
             RunError::Panicked(reason) => format!("the simulator panicked: {reason}"),

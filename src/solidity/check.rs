@@ -257,8 +257,7 @@ impl Check {
             let comma = if note.is_empty() { "" } else { ", " };
             let readable = shown
                 .readable(value)
-                .map(|text| format!(" ({text})"))
-                .unwrap_or_default();
+                .map_or_default(|text| format!(" ({text})"));
             write!(f, "\n      {name:width$}  {text}{readable}{comma}{note}")?;
         }
         f.write_str(if self.is_truncated { "\n      …" } else { "" })

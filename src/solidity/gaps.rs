@@ -98,9 +98,7 @@ impl UnknownCode {
             .map(|(count, noun)| counted(count, noun))
             .collect();
         let most = self.addresses.iter().max_by_key(|(_, calls)| **calls);
-        let most = most
-            .map(|(address, _)| format!(", most at {address}"))
-            .unwrap_or_default();
+        let most = most.map_or_default(|(address, _)| format!(", most at {address}"));
         (!counts.is_empty()).then(|| Gap {
             kind: GapKind::UnknownCode,
             message: format!(

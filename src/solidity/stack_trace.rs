@@ -183,7 +183,7 @@ impl StackTrace {
     /// Returns the lines of its check.
     pub fn check_text(&self) -> String {
         let text = |check: &Check| fmt::from_fn(|f| check.write(f, &self.presentation)).to_string();
-        self.check.as_ref().map(text).unwrap_or_default()
+        self.check.as_ref().map_or_default(text)
     }
 
     /// Returns the whole text for a reader, with the check below its frame, and the inner failures.

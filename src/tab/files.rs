@@ -16,7 +16,7 @@
 
 use super::{executor, host};
 use parking_lot::Mutex;
-use praline_chain::disk::StorageBackend;
+use praline_chain::disk::{BackendError, StorageBackend};
 use praline_consensus::disk::{Folder, LogFile};
 use std::{collections::BTreeMap, io, path::Path, sync::Arc, time::Duration};
 use wasm_bindgen::JsValue;
@@ -90,7 +90,7 @@ fn read_copy(number: u64) -> Option<(u64, Names)> {
     let sequence = u64::from_le_bytes(head[8..].try_into().ok()?);
     let json = rest.get(..length)?;
     let is_whole = checksum == checksum_of(sequence, json);
-    Some((sequence, serde_json::from_slice(json).ok()?)).filter(|_| is_whole && length > 0)
+    (is_whole && length > 0).then_some((sequence, serde_json::from_slice(json).ok()?))
 }
 
 fn checksum_of(sequence: u64, json: &[u8]) -> u32 {
@@ -258,23 +258,23 @@ impl ChainFile {
 }
 
 impl StorageBackend for ChainFile {
-    fn len(&self) -> io::Result<u64> {
-        length(CHAIN)
+    fn len(&self) -> Result<u64, BackendError> {
+        Ok(length(CHAIN)?)
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
-        read(CHAIN, out, offset)
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
+        Ok(read(CHAIN, out, offset)?)
     }
 
-    fn set_len(&self, length: u64) -> io::Result<()> {
-        host::file_resize(CHAIN, length as f64).map_err(failed)
+    fn set_len(&self, length: u64) -> Result<(), BackendError> {
+        Ok(host::file_resize(CHAIN, length as f64).map_err(failed)?)
     }
 
-    fn sync_data(&self) -> io::Result<()> {
-        flush(CHAIN)
+    fn sync_data(&self) -> Result<(), BackendError> {
+        Ok(flush(CHAIN)?)
     }
 
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
-        write(CHAIN, data, offset)
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
+        Ok(write(CHAIN, data, offset)?)
     }
 }

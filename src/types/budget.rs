@@ -80,7 +80,7 @@ impl Reservation {
             (sum <= count.limit).then_some(sum)
         };
         let order = Ordering::Relaxed;
-        if count.reserved.fetch_update(order, order, grown).is_err() {
+        if count.reserved.try_update(order, order, grown).is_err() {
             count.refusals.fetch_add(1, order);
             return false;
         }

@@ -224,6 +224,10 @@ static TLS: LazyLock<Result<ClientConfig, String>> = LazyLock::new(|| {
         tracing::warn!(%error, "cannot read SSL_CERT_FILE");
     }
     roots.add_parsable_certificates(own.certs);
+    #[expect(
+        deprecated,
+        reason = "aws-lc, which has post-quantum algorithms, is much larger"
+    )]
     let config = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()));
     let config = config.with_safe_default_protocol_versions();
     let config = config.map_err(|error| error.to_string())?;

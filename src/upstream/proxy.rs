@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     fn route(url: &str, proxy: &str, no_proxy: &str) -> Route {
-        let proxies = Matcher::builder().all(proxy).no(no_proxy).build();
+        let proxies = Matcher::builder().all(proxy).no(no_proxy).build_lossy();
         Route::with(&url.parse().unwrap(), &proxies, no_proxy)
     }
 

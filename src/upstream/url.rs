@@ -71,11 +71,7 @@ impl UpstreamUrl {
 
     /// Returns the URL as the user gave it.
     pub(crate) fn with_secrets(&self) -> String {
-        let user = self
-            .user
-            .as_ref()
-            .map(|user| format!("{user}@"))
-            .unwrap_or_default();
+        let user = self.user.as_ref().map_or_default(|user| format!("{user}@"));
         let target = if self.target == "/" { "" } else { &self.target };
         format!(
             "{}://{user}{}{target}",
@@ -92,7 +88,7 @@ impl UpstreamUrl {
     /// Returns host and port as the header `Host` has them.
     fn authority(&self) -> String {
         let port = Some(self.port).filter(|port| *port != self.scheme.default_port());
-        let port = port.map(|port| format!(":{port}")).unwrap_or_default();
+        let port = port.map_or_default(|port| format!(":{port}"));
         if self.host.contains(':') {
             format!("[{}]{port}", self.host)
         } else {

@@ -12,6 +12,7 @@ pub(crate) async fn encrypted(to: u16) -> u16 {
     };
     let certificate = CertificateDer::from_pem_file(CERTIFICATE).unwrap();
     let key = PrivateKeyDer::from_pem_file(CERTIFICATE).unwrap();
+    #[expect(deprecated, reason = "the provider of the program")]
     let config = ServerConfig::builder_with_provider(ring::default_provider().into())
         .with_safe_default_protocol_versions()
         .unwrap()

@@ -174,7 +174,7 @@ pub enum Rejection {
     #[error("{0}")]
     InvalidTransaction(String),
     /// The gas of an unsigned transaction cannot be estimated, because its execution reverts.
-    #[error("execution reverted{}", .reason.as_ref().map(|r| format!(": {r}")).unwrap_or_default())]
+    #[error("execution reverted{}", .reason.as_ref().map_or_default(|r| format!(": {r}")))]
     Reverted {
         /// The decoded revert reason.
         reason: Option<String>,

@@ -91,7 +91,7 @@ impl<V> Trie<V> {
     /// Returns all values in no particular order, which is faster on a large trie.
     #[inline(never)]
     pub fn values(&self) -> Vec<&V> {
-        self.root.as_ref().map(iter::by_levels).unwrap_or_default()
+        self.root.as_ref().map_or_default(iter::by_levels)
     }
 }
 

@@ -3,6 +3,7 @@
 //! *Invariant.* A value is decoded only if its checksum matches its key and content.
 
 use serde::{Serialize, de::DeserializeOwned};
+use std::convert::Infallible;
 
 /// The format that this version writes. A change of any stored type needs a new number.
 pub(super) const FORMAT: u8 = 1;
@@ -26,10 +27,10 @@ pub(super) fn encode<T: Serialize>(
     key: &[u8],
     value: &T,
     mut buffer: Vec<u8>,
-) -> Result<Vec<u8>, postcard::Error> {
+) -> Result<Vec<u8>, postcard::SerializerError<Infallible, Infallible>> {
     buffer.clear();
     buffer.extend_from_slice(&[FORMAT, 0, 0, 0, 0]);
-    let mut buffer = postcard::to_io(value, buffer)?;
+    let mut buffer = postcard::serialize_with_flavor(value, buffer)?;
     let crc = checksum(key, &buffer[HEADER_BYTES..]);
     buffer[1..HEADER_BYTES].copy_from_slice(&crc.to_le_bytes());
     Ok(buffer)

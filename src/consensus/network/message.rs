@@ -141,14 +141,17 @@ impl Probe {
     /// Encodes the response.
     pub(crate) fn encode(&self) -> Bytes {
         let status = Response::Status(self.status.clone());
-        let bytes = postcard::to_extend(&status, Vec::new());
-        let bytes = bytes.and_then(|bytes| postcard::to_extend(&Some(&self.details), bytes));
-        let bytes = bytes.and_then(|bytes| postcard::to_extend(&self.voter_sets, bytes));
-        let mut bytes = bytes.and_then(|bytes| postcard::to_extend(&self.membership_leader, bytes));
+        let bytes = postcard::serialize_with_flavor(&status, Vec::new());
+        let bytes =
+            bytes.and_then(|bytes| postcard::serialize_with_flavor(&Some(&self.details), bytes));
+        let bytes =
+            bytes.and_then(|bytes| postcard::serialize_with_flavor(&self.voter_sets, bytes));
+        let mut bytes =
+            bytes.and_then(|bytes| postcard::serialize_with_flavor(&self.membership_leader, bytes));
         if !self.protocols.is_empty() {
-            bytes = bytes.and_then(|bytes| postcard::to_extend(&self.protocols, bytes));
+            bytes = bytes.and_then(|bytes| postcard::serialize_with_flavor(&self.protocols, bytes));
         }
-        bytes.map(Bytes::from).unwrap_or_default()
+        bytes.map_or_default(Bytes::from)
     }
 
     /// Decodes a response.
@@ -202,14 +205,12 @@ pub(crate) struct SnapshotEnd {
 
 /// Encodes a message. This cannot fail for these types; if it did, the peer would reject the empty result.
 pub(crate) fn encode<T: Serialize>(message: &T, capacity: usize) -> Bytes {
-    // Not `to_extend`, which copies a payload byte by byte in builds that are optimized for size.
-    postcard::to_io(message, Vec::with_capacity(capacity))
-        .map(Bytes::from)
-        .unwrap_or_default()
+    postcard::serialize_with_flavor(message, Vec::with_capacity(capacity))
+        .map_or_default(Bytes::from)
 }
 
 /// Decodes a message.
-pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, postcard::Error> {
+pub(crate) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, crate::DecodeError> {
     postcard::from_bytes(bytes)
 }
 

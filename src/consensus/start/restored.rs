@@ -38,7 +38,7 @@ pub fn restored_record(
     let membership = Membership::new(vec![voters], members.clone()).map_err(io::Error::other)?;
     let id = log_id(position);
     let membership = StoredMembership::new(Some(id), membership);
-    postcard::to_stdvec(&(Some(id), membership)).map_err(io::Error::other)
+    postcard::to_vec(&(Some(id), membership)).map_err(io::Error::other)
 }
 
 /// Returns the vote of a member whose snapshot ends at `position`.

@@ -196,7 +196,7 @@ impl Node {
 
     /// Calls a method without a typed form. `params` is a list.
     pub(super) async fn work(&self, method: &str, params: &Value) -> Result<Value, CallError> {
-        let params = params.as_array().map(Vec::as_slice).unwrap_or_default();
+        let params = params.as_array().map_or_default(Vec::as_slice);
         Ok(self.request(method, params).await?)
     }
 

@@ -232,7 +232,7 @@ async fn add_others(rows: &mut Vec<Row>, url: &str) {
     let all = client::ask(url, client::LONG, all)
         .await
         .unwrap_or_default();
-    let asked = all.first().map(|own| own.node.clone()).unwrap_or_default();
+    let asked = all.first().map_or_default(|own| own.node.clone());
     rows.extend(
         all.into_iter()
             .filter(|member| member.node != name)

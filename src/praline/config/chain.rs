@@ -147,7 +147,7 @@ fn resolve_with(
         Some(file) if section.hardfork.is_none() => file.forks,
         _ => ForkSchedule::at_genesis(fork),
     };
-    forks.set_family(section.network.map(Family::from).unwrap_or_default());
+    forks.set_family(section.network.map_or_default(Family::from));
     if let Some((address, code)) = forks.family.predeploy() {
         let account = GenesisAccount {
             code,

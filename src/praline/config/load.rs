@@ -165,10 +165,7 @@ fn replaced_windows(
     let section = file
         .get("storage")
         .and_then(|section| section.clone().try_into().ok());
-    let in_file = section
-        .as_ref()
-        .map(super::resolve::history)
-        .unwrap_or_default();
+    let in_file = section.as_ref().map_or_default(super::resolve::history);
     let mut windows = vec![
         (names::KEEP_BLOCKS, in_file.keep),
         (names::KEEP_STATES, in_file.of_anvil.states),

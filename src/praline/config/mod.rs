@@ -363,7 +363,7 @@ impl Config {
 
 /// Returns this machine's host name, also without its domain and as mDNS announces it.
 fn machine_names() -> Vec<String> {
-    let Ok(full) = whoami::fallible::hostname() else {
+    let Ok(full) = whoami::hostname() else {
         return Vec::new();
     };
     let short = full.split('.').next().unwrap_or_default();
@@ -373,5 +373,5 @@ fn machine_names() -> Vec<String> {
 fn digest(value: &impl serde::Serialize) -> B256 {
     // The data has no unordered maps, and encoding it cannot fail. An empty digest would only make nodes refuse each
     // other.
-    keccak256(postcard::to_stdvec(value).unwrap_or_default())
+    keccak256(postcard::to_vec(value).unwrap_or_default())
 }

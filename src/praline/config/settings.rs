@@ -154,7 +154,7 @@ impl Settings {
     pub(crate) fn display(&self) -> DisplayConfig {
         let own = self.0.iter().filter(|setting| setting.table == "display");
         let display = Self(own.cloned().collect()).as_file();
-        display.map(|file| file.display).unwrap_or_default()
+        display.map_or_default(|file| file.display)
     }
 
     /// Reads a file with these keys in place of its own. The file's paths are relative to `dir`.

@@ -298,7 +298,7 @@ impl Nodes {
     /// Returns the headers with which a request has the owner's rights.
     pub(crate) fn owner_headers(&self) -> hyper::HeaderMap {
         let owner = self.shared.owner.as_ref();
-        owner.map(|file| file.secret.headers()).unwrap_or_default()
+        owner.map_or_default(|file| file.secret.headers())
     }
 
     /// Returns the running members.

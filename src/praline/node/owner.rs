@@ -85,7 +85,7 @@ impl OwnerFile {
         };
         let file = written.and_then(|()| path::absolute(&path));
         let hint = OwnerHint {
-            user: whoami::fallible::username().ok(),
+            user: whoami::username().ok(),
             file: file.map_err(NodeError::io("write", path))?,
         };
         Ok(Self {

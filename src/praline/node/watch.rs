@@ -117,11 +117,7 @@ impl ClusterWatch {
             .iter()
             .find(|peer| Some(peer.id) == status.leader);
         // A frozen member keeps its connections.
-        let peers = self
-            .replica
-            .peers()
-            .map(|peers| peers.all())
-            .unwrap_or_default();
+        let peers = self.replica.peers().map_or_default(|peers| peers.all());
         let is_silent = |id| peers.iter().any(|peer| peer.id == id && !peer.responds);
         let names = |reachable: bool| {
             let members = status.members.iter();

@@ -166,11 +166,7 @@ impl Banner<'_> {
         width: usize,
         printer: &Printer,
     ) {
-        let base = self
-            .nodes
-            .first()
-            .map(|node| self.url(node.rpc))
-            .unwrap_or_default();
+        let base = self.nodes.first().map_or_default(|node| self.url(node.rpc));
         let url = format!("{}/chain/{name}", base.trim_end_matches('/'));
         let details = match summary.map(|chain| {
             (

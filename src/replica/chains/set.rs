@@ -309,12 +309,7 @@ impl ChainSet {
             main: main.shared.applied.clone(),
             own: Arc::clone(shared),
             store: Arc::clone(&chain.store),
-            set: main
-                .shared
-                .chains
-                .as_ref()
-                .map(Arc::downgrade)
-                .unwrap_or_default(),
+            set: main.shared.chains.as_ref().map_or_default(Arc::downgrade),
         };
         let environment: Arc<dyn Environment> = Arc::new(BranchEnvironment {
             node: Arc::clone(&main.environment),

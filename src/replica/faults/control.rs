@@ -162,7 +162,7 @@ impl Control {
     }
 
     async fn send_one(&self, to: MemberId, command: &FaultCommand) -> Option<Vec<FaultCommand>> {
-        let request = postcard::to_allocvec(command).ok()?;
+        let request = postcard::to_vec(command).ok()?;
         let environment = self.faults.environment();
         for _ in 0..CONNECT_PAUSES_MAX {
             // The page asks for the list all the time, also while a member is down.
@@ -211,7 +211,7 @@ impl PeerService for CommandService {
         let response = postcard::from_bytes(&request)
             .ok()
             .map(|command| apply(&self.faults, &self.on_kill, &command))
-            .and_then(|active| postcard::to_allocvec(&active).ok())
+            .and_then(|active| postcard::to_vec(&active).ok())
             .unwrap_or_default();
         futures::future::ready(response.into()).boxed()
     }

@@ -91,7 +91,7 @@ async fn nothing_goes_on_after_a_restart_or_the_loss_of_the_node() {
         let (write, blocks) = (Box::new(raw(&cluster, 0, 0)), Some(1));
         let url = URL;
         (order(&cluster, ChaosStep::Send { url, write, blocks }).await).unwrap();
-        let _kept = Some(journal).filter(|_| !is_restart);
+        let _kept = (!is_restart).then_some(journal);
         cluster.disconnect(!is_restart);
         let entries = cluster.entries();
         cluster.node(1).write(mine(1)).await.unwrap();

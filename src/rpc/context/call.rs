@@ -199,9 +199,7 @@ impl Call {
         let server = self.caller.server_url.as_deref();
         let server = server.map_or_else(configured, str::to_owned);
         let main = self.node.path.as_deref().unwrap_or_default();
-        let chain = chain
-            .map(|name| [CHAIN_PREFIX, name].concat())
-            .unwrap_or_default();
+        let chain = chain.map_or_default(|name| [CHAIN_PREFIX, name].concat());
         format!("{server}{}{chain}{path}", main.trim_end_matches('/'))
     }
 

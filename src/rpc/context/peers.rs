@@ -75,7 +75,7 @@ pub(crate) struct Opening {
 
 /// Encodes a message or a response. This cannot fail for these types, and the receiver would reject the empty result.
 pub(crate) fn encode(value: &impl Serialize) -> Bytes {
-    postcard::to_stdvec(value).unwrap_or_default().into()
+    postcard::to_vec(value).unwrap_or_default().into()
 }
 
 /// Reads the last field of a message, which earlier versions neither send nor read.

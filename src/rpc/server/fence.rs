@@ -143,7 +143,7 @@ impl Fence {
 /// Returns the ticket of a fenced request, or one that asks for nothing.
 pub(super) fn ticket_of<B>(request: &Request<B>) -> Ticket {
     let fence = request.extensions().get::<Fence>();
-    fence.map(|fence| fence.ticket).unwrap_or_default()
+    fence.map_or_default(|fence| fence.ticket)
 }
 
 fn read_clock(started: Instant) -> Clock {

@@ -122,11 +122,7 @@ pub(crate) async fn serve_where(
         Context::new(node, backend, events.into(), printer)
     });
     let weak = Arc::downgrade(&urls);
-    usage.count_branches_with(move || {
-        weak.upgrade()
-            .map(|urls| urls.branches.usage())
-            .unwrap_or_default()
-    });
+    usage.count_branches_with(move || weak.upgrade().map_or_default(|urls| urls.branches.usage()));
     let context = urls.main.context();
     if let Some(memory) = config.client_memory.take() {
         memory.attach(context);

@@ -38,7 +38,7 @@ async fn blobs_are_found_by_the_slot_of_a_time_and_sent_as_ssz() {
     assert!(version["version"].as_str().unwrap().contains("praline"));
 
     let path = format!("beacon/blobs/{slot}");
-    assert!(data(&servers, &path).await == json!([blob]));
+    assert_eq!(data(&servers, &path).await, json!([blob]));
     let missed = format!("beacon/blobs/{}", slot + 1);
     assert_eq!(get(&servers, &missed, "*/*").await.0, 404);
     for (accept, is_ssz) in [
@@ -62,5 +62,5 @@ async fn blobs_are_found_by_the_slot_of_a_time_and_sent_as_ssz() {
     assert_eq!(data(&servers, &path).await, json!([]));
     let wanted = sent["blobVersionedHashes"][0].as_str().unwrap();
     let named = format!("{path}?versioned_hashes={wanted}");
-    assert!(data(&servers, &named).await == json!([blob]));
+    assert_eq!(data(&servers, &named).await, json!([blob]));
 }

@@ -137,7 +137,7 @@ async fn a_loaded_chain_has_the_traces_of_the_dumped_one_on_every_node() {
                 "{hardfork:?}: {method} {params}"
             );
         }
-        assert!(loaded.call(3, "anvil_dumpState", json!([])).await == dump);
+        assert_eq!(loaded.call(3, "anvil_dumpState", json!([])).await, dump);
         let diffs = json!(["0x2", ["stateDiff"]]);
         let (_, message) = loaded
             .error(1, "trace_replayBlockTransactions", diffs)

@@ -174,7 +174,7 @@ impl Case {
     /// Keeps changing the source, and records the longest time that a change has taken.
     async fn disturb(self, world: &World, longest: &Cell<Duration>) {
         let payer = world.accounts[2];
-        for turn in 1_usize.. {
+        for turn in 1..usize::MAX {
             sleep(
                 self.writer_pause_ms
                     .map_or(Duration::from_hours(1), Duration::from_millis),

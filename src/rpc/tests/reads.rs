@@ -440,11 +440,7 @@ async fn traced_calls_print_console_lines() {
         .await;
     let many = json!([[[call, ["trace"]], [call, ["stateDiff"]]], "latest"]);
     servers.call(3, "trace_callMany", many).await;
-    let said = servers
-        .console
-        .lock()
-        .map(|said| said.clone())
-        .unwrap_or_default();
+    let said = servers.console.lock().map_or_default(|said| said.clone());
     let hi = |node: usize| (node, "hi".to_owned());
     assert_eq!(said, [hi(2), hi(3), hi(3)]);
 }

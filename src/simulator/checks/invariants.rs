@@ -280,7 +280,7 @@ impl Invariants {
 
 /// Returns a digest of everything that the chain stores.
 fn chain_digest(chain: &Chain) -> u64 {
-    let requests = postcard::to_stdvec(&chain.sessions().to_list());
+    let requests = postcard::to_vec(&chain.sessions().to_list());
     let mut bytes = chain.encode();
     bytes.extend(requests.unwrap_or_default());
     executor::digest(&bytes)

@@ -35,7 +35,7 @@ pub(crate) fn check(log: &AppliedLog, records: &[Record], in_time: bool) -> Opti
     let outcomes = outcomes(log);
     let numbered = || (1_u64..).zip(records);
     for (number, record) in numbered() {
-        let effects = outcomes.get(&number).map(Vec::as_slice).unwrap_or_default();
+        let effects = outcomes.get(&number).map_or_default(Vec::as_slice);
         let problem = check_once(record, effects)
             .or_else(|| check_in_time(log, record, effects).filter(|_| in_time));
         if let Some(problem) = problem {

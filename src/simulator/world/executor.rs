@@ -198,7 +198,7 @@ impl<T: 'static> Run<T> {
                 Err(oneshot::Canceled) => {
                     let mut reasons = take_failures().into_iter();
                     let own = reasons.find(|(owner, _)| *owner == SIMULATION);
-                    let reason = own.map(|(_, reason)| reason).unwrap_or_default();
+                    let reason = own.map_or_default(|(_, reason)| reason);
                     return Some(Err(RunError::Panicked(reason)));
                 }
             }
@@ -230,13 +230,7 @@ impl<T: 'static> Run<T> {
 
 /// Takes the lines that were written since the last call.
 pub(crate) fn take_lines() -> Vec<String> {
-    with(|executor| {
-        executor
-            .lines
-            .as_mut()
-            .map(std::mem::take)
-            .unwrap_or_default()
-    })
+    with(|executor| executor.lines.as_mut().map_or_default(std::mem::take))
 }
 
 /// A `'static` future that need not be `Send`.

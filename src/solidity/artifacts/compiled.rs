@@ -297,7 +297,7 @@ impl Compiled {
     pub(crate) fn derived(&self) -> &Derived {
         // With the details, so that `retried` notices if the compiler was still writing.
         self.details();
-        let derive = || self.bundle().as_ref().map(Derived::new).unwrap_or_default();
+        let derive = || self.bundle().as_ref().map_or_default(Derived::new);
         self.derived.get_or_init(derive)
     }
 

@@ -277,11 +277,7 @@ impl File {
             deployed_bytecode,
             source_map: self.bytecode.as_ref().and_then(Code::source_map),
             deployed_source_map: self.deployed_bytecode.as_ref().and_then(Code::source_map),
-            storage_layout: self
-                .storage_layout
-                .as_deref()
-                .map(value)
-                .unwrap_or_default(),
+            storage_layout: self.storage_layout.as_deref().map_or_default(value),
             metadata: self.raw_metadata.clone().or(metadata),
             ..Record::default()
         };

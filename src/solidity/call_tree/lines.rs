@@ -178,10 +178,7 @@ pub(super) fn into_tree(mut rows: Rows<'_>) -> CallTree<'_> {
                 .as_ref()
                 .map(|(offset, caller)| files.of(caller).1.line(*offset)),
             round: site.and_then(|(offset, caller)| caller.round_at(node.site.as_ref()?.0, offset)),
-            assignments: own
-                .as_ref()
-                .map(|own| files.assignments(own))
-                .unwrap_or_default(),
+            assignments: own.as_ref().map_or_default(|own| files.assignments(own)),
             code: own.map(|own| files.code(&own, failed_offset(&rows, node, &own))),
         });
     }
@@ -310,8 +307,7 @@ impl<'a> Files<'a> {
             lines: [range.start, range.end].map(|offset| file.line(offset)),
             executed: own
                 .statements()
-                .map(|offsets| file.lines(offsets))
-                .unwrap_or_default(),
+                .map_or_default(|offsets| file.lines(offsets)),
             failed_line: failed_offset.map(|offset| file.line(offset)),
             rounds: rounds.collect(),
             no_locals: own.origin.no_locals,

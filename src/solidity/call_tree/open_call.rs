@@ -51,7 +51,7 @@ impl<'a> OpenCall<'a> {
             arguments: unambiguous(code, &callee, |signature| {
                 slots(&signature.parameters, &words, memory)
             }),
-            address: base.map(|base| stack[base]).unwrap_or_default(),
+            address: base.map_or_default(|base| stack[base]),
             base: base.unwrap_or_default(),
             next: U256::from(from + 1),
             words,

@@ -26,8 +26,7 @@ pub(super) fn with_inputs(
         let inputs: Vec<_> = successors(preimage(hash), |input| preimage(input)).collect();
         inputs
             .last()
-            .map(|input| "the hash of ".repeat(inputs.len()) + &describe(input, names))
-            .unwrap_or_default()
+            .map_or_default(|input| "the hash of ".repeat(inputs.len()) + &describe(input, names))
     };
     let input = |name, hash: &[u8], note: &str| CheckedValue {
         is_input: true,

@@ -269,10 +269,7 @@ impl<'a> Decoder<'a> {
                     .map(|step| project.contract_at(&step.code, Some(step.address))))
                 .collect(),
                 proxy: kind.zip(steps.last().map(|step| step.address)),
-                last_code: steps
-                    .last()
-                    .map(|step| step.code.clone())
-                    .unwrap_or_default(),
+                last_code: steps.last().map_or_default(|step| step.code.clone()),
             })
         }))
     }

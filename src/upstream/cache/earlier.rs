@@ -49,7 +49,7 @@ impl EarlierRuns {
             proposed: BTreeSet::new(),
             credit: FIRST_CREDIT,
         };
-        let all = own.parent().map(files).unwrap_or_default();
+        let all = own.parent().map_or_default(files);
         for (.., path) in all
             .iter()
             .rev()

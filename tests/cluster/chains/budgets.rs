@@ -83,7 +83,7 @@ async fn chains_that_exceed_the_memory_take_turns_and_lose_nothing() {
             );
             deploy(&mut chain).await;
             assert_eq!(height(&mut chain).await, round as u128);
-            assert!(chain.ask("eth_getCode", json!([code[0]])).await == code[1]);
+            assert_eq!(chain.ask("eth_getCode", json!([code[0]])).await, code[1]);
         }
         let totals = node.ask("cluster_status", json!([])).await["chains"].take();
         assert!(

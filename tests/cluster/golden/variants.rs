@@ -53,7 +53,7 @@ fn problems<T: Serialize + DeserializeOwned + Debug + PartialEq>() -> Vec<String
             }
         };
 
-        let bytes = postcard::to_stdvec(&value).unwrap();
+        let bytes = postcard::to_vec(&value).unwrap();
         if hex::encode(&bytes) != pinned || postcard::from_bytes(&bytes) != Ok(value) {
             problems.push(format!("{name} {json} is now {}", hex::encode(&bytes)));
         }

@@ -147,7 +147,7 @@ async fn two_runs_with_one_seed_give_one_chain_and_one_journal() {
     let dir = tempfile::tempdir().unwrap();
     let network = Network::start(dir.path(), &[]).await;
     for seed in seeds() {
-        let network = Some(&network).filter(|_| seed % 2 == 1);
+        let network = (seed % 2 == 1).then_some(&network);
         let (one, other) = tokio::join!(
             Box::pin(run(seed, 2 * seed, network)),
             Box::pin(run(seed, 2 * seed + 1, network))

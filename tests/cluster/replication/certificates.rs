@@ -126,14 +126,14 @@ async fn a_certificate_needs_a_quorum_and_survives_restarts() {
         .ask("cluster_getCertificate", json!(["0x1"]))
         .await;
     // The restart clears all caches; the index of the block's entry is on disk.
-    for node in 0..3 {
-        cluster.nodes[node].stop().await;
+    for node in &mut cluster.nodes {
+        node.stop().await;
     }
-    for node in 0..3 {
-        cluster.nodes[node].launch();
+    for node in &mut cluster.nodes {
+        node.launch();
     }
-    for node in 0..3 {
-        cluster.nodes[node].until_listening().await;
+    for node in &mut cluster.nodes {
+        node.until_listening().await;
     }
     let after = cluster.nodes[others[0]]
         .call_until_leader("cluster_getCertificate", json!(["0x1"]))

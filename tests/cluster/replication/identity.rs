@@ -69,8 +69,8 @@ async fn a_majority_with_a_gap(lose: impl AsyncFn(&Cluster, &Path)) {
     cluster.nodes[1].kill().await;
     lose(&cluster, &file).await;
     cluster.nodes[0].kill().await;
-    for node in 1..3 {
-        cluster.nodes[node].restart().await;
+    for node in &mut cluster.nodes[1..] {
+        node.restart().await;
     }
     nothing_is_lost_when_the_others_return(&mut cluster, [1, 2]).await;
 }
@@ -107,8 +107,8 @@ async fn a_restored_member_of_a_running_cluster_gets_what_the_backup_lacks() {
 async fn a_directory_of_another_member_is_refused() {
     let mut cluster = three().await;
     pay(&cluster, 0, 5).await;
-    for node in 1..3 {
-        cluster.nodes[node].kill().await;
+    for node in &mut cluster.nodes[1..] {
+        node.kill().await;
     }
     fs::remove_dir_all(cluster.data(1)).unwrap();
     fs::create_dir(cluster.data(1)).unwrap();
@@ -276,11 +276,11 @@ async fn a_node_of_another_cluster_with_the_same_config_is_refused_by_name() {
     for node in &mut other.nodes {
         node.kill().await;
     }
-    for node in 0..2 {
-        cluster.nodes[node].launch();
+    for node in &mut cluster.nodes[..2] {
+        node.launch();
     }
-    for node in 0..2 {
-        cluster.nodes[node].until_listening().await;
+    for node in &mut cluster.nodes[..2] {
+        node.until_listening().await;
     }
     pay(&cluster, 0, 1).await;
     cluster.nodes[1].kill().await;

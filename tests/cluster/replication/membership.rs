@@ -499,17 +499,17 @@ async fn a_rolling_restart_under_load_fails_no_write() {
     let writers = Writers::start(&cluster, 8).await;
     writers.more(100).await;
     for round in 0..2 {
-        for node in 0..3 {
+        for node in &mut cluster.nodes {
             let start = Instant::now();
-            let ended = cluster.nodes[node].stop().await;
+            let ended = node.stop().await;
             assert_eq!(ended.status.code(), Some(0), "{}", ended.stderr);
             let took = start.elapsed();
             // Docker kills a program after ten seconds.
             assert!(took < Duration::from_secs(10), "round {round}: {took:?}");
             writers.more(50).await;
-            cluster.nodes[node].restart().await;
-            cluster.nodes[node].until_it_votes().await;
-            cluster.nodes[node].head().await;
+            node.restart().await;
+            node.until_it_votes().await;
+            node.head().await;
             writers.more(50).await;
         }
     }

@@ -343,12 +343,12 @@ async fn branches_and_chaos_urls_are_reached_at_any_member() {
         .with_header(&second.owner_header().await.unwrap())
         .ask("anvil_setCode", json!([LOGGER, large]))
         .await;
-    assert!(
+    assert_eq!(
         at(third, "/branch/b")
             .await
             .ask("eth_getCode", json!([LOGGER]))
-            .await
-            == large
+            .await,
+        large
     );
     let page = http(third, "/branch/b", "Accept: text/html\r\n", "").await;
     assert_eq!(

@@ -88,11 +88,11 @@ async fn all_nodes_give_the_same_file_and_a_cluster_restored_from_it_responds_th
     assert_refused(&again, 1, &["holds a chain already"]);
     // The third member starts later, without data.
     fs::remove_dir_all(restored.data(2)).unwrap();
-    for node in 0..2 {
-        restored.nodes[node].launch_with(&["--bootstrap-majority"]);
+    for node in &mut restored.nodes[..2] {
+        node.launch_with(&["--bootstrap-majority"]);
     }
-    for node in 0..2 {
-        restored.nodes[node].until_listening().await;
+    for node in &mut restored.nodes[..2] {
+        node.until_listening().await;
     }
     assert_eq!(read_all(&restored, 0).await, expected);
     assert_eq!(read_all(&restored, 1).await, expected);
@@ -188,11 +188,11 @@ async fn no_node_starts_from_half_a_backup_and_the_same_command_restores_all_of_
     assert_refused(&ended, 1, &["was not restored completely"]);
     let ended = run(target.dir(), restore).await;
     assert_eq!(ended.status.code(), Some(0), "{}", ended.stderr);
-    for node in 0..3 {
-        target.nodes[node].launch();
+    for node in &mut target.nodes {
+        node.launch();
     }
-    for node in 0..3 {
-        target.nodes[node].until_listening().await;
+    for node in &mut target.nodes {
+        node.until_listening().await;
     }
     assert_eq!(target.agree().await, cluster.agree().await);
 }

@@ -149,8 +149,8 @@ async fn a_purged_log_begins_at_its_checkpoint() {
     populate(&cluster).await;
     settle(&cluster).await;
     let expected = read_all(&cluster, 2).await;
-    for node in 0..3 {
-        cluster.nodes[node].stop().await;
+    for node in &mut cluster.nodes {
+        node.stop().await;
     }
     let dir = cluster.data(2).display().to_string();
     let ended = run(cluster.dir(), ["replay", &dir]).await;
@@ -182,8 +182,8 @@ async fn a_chain_from_a_dump_with_cheats_between_its_blocks_is_whole() {
     cluster.nodes[1].ask("anvil_loadState", json!([dump])).await;
     cluster.nodes[2].ask("evm_mine", json!([])).await;
     settle(&cluster).await;
-    for node in 0..3 {
-        cluster.nodes[node].stop().await;
+    for node in &mut cluster.nodes {
+        node.stop().await;
     }
     let all = cluster.dir().join(".praline").display().to_string();
     let whole = verify(cluster.dir(), &all).await;
@@ -199,8 +199,8 @@ async fn verify_names_the_first_bad_block_and_its_field() {
     let block = cluster.nodes[1]
         .ask("eth_getBlockByNumber", json!(["0x4", false]))
         .await;
-    for node in 0..3 {
-        cluster.nodes[node].stop().await;
+    for node in &mut cluster.nodes {
+        node.stop().await;
     }
     let flip = |path: &Path, needle: &[u8]| {
         let mut bytes = fs::read(path).unwrap();

@@ -150,7 +150,7 @@ impl DevAccount {
                 let child = parent
                     .derive_child(index as u32)
                     .map_err(|_| AccountError::Key)?;
-                let key: &k256::ecdsa::SigningKey = child.as_ref();
+                let key: &coins_bip32::ecdsa::SigningKey = child.as_ref();
                 Self::from_key(B256::from_slice(&key.to_bytes()))
             })
             .collect()
@@ -196,7 +196,9 @@ pub fn mnemonic_from_entropy(entropy: &[u8]) -> Result<String, AccountError> {
         _ => None,
     }
     .ok_or(AccountError::Entropy(entropy.len()))?;
-    Ok(Mnemonic::<English>::new_from_entropy(entropy).to_phrase())
+    Ok(Mnemonic::<English>::new_from_entropy(entropy)
+        .to_phrase()
+        .to_string())
 }
 
 /// Returns the mnemonic that anvil derives from a number. It must not protect anything of value.

@@ -242,7 +242,12 @@ impl Changed {
         let length = (u32::from_be_bytes(*count) as usize).checked_mul(20)?;
         let (accounts, mut rest) = rest.split_at_checked(length)?;
         let mut changed = Self {
-            accounts: accounts.chunks_exact(20).map(Address::from_slice).collect(),
+            accounts: accounts
+                .as_chunks::<20>()
+                .0
+                .iter()
+                .map(Address::from)
+                .collect(),
             ..Self::default()
         };
         while !rest.is_empty() {
@@ -267,9 +272,18 @@ impl Changed {
             let (slots, rest) = rest.split_first_chunk()?;
             let (accounts, rest) = rest.split_at_checked(count(accounts).checked_mul(20)?)?;
             let (slots, codes) = rest.split_at_checked(count(slots).checked_mul(52)?)?;
-            let slots = slots.chunks_exact(52).map(|key| decode_slot_key(key).ok());
+            let slots = slots
+                .as_chunks::<52>()
+                .0
+                .iter()
+                .map(|key| decode_slot_key(key).ok());
             Some(Self {
-                accounts: accounts.chunks_exact(20).map(Address::from_slice).collect(),
+                accounts: accounts
+                    .as_chunks::<20>()
+                    .0
+                    .iter()
+                    .map(Address::from)
+                    .collect(),
                 slots: slots.collect::<Option<_>>()?,
                 codes: codes
                     .chunks(32)

@@ -111,7 +111,7 @@ fn put_facts(
         Ok(())
     })?;
     for (version, facts) in layer.facts.range(first..) {
-        let bytes = postcard::to_stdvec(&**facts);
+        let bytes = postcard::to_vec(&**facts);
         let bytes = bytes.map_err(|error| corrupt(Table::Facts, error.to_string()))?;
         batch.put(Table::Facts, &version.to_be_bytes(), bytes);
     }

@@ -19,7 +19,7 @@ use super::{
         Batch, Entries, Entry, KeyRange, Order, Store, StoreError, StoreSnapshot, Table, Visit,
     },
 };
-use parking_lot::RwLock;
+use parking_lot::RecursiveRwLock;
 use std::{
     collections::{BTreeMap, VecDeque},
     ops::{Bound, ControlFlow},
@@ -91,7 +91,7 @@ pub struct NestedStore {
     number: u64,
     bytes: AtomicU64,
     /// Locked during each access, so that none follows [`Self::close`].
-    is_closed: RwLock<bool>,
+    is_closed: RecursiveRwLock<bool>,
 }
 
 impl NestedStore {
@@ -112,7 +112,7 @@ impl NestedStore {
 
     /// Returns whether [`Self::close`] was called.
     pub fn is_closed(&self) -> bool {
-        *self.is_closed.read_recursive()
+        *self.is_closed.read()
     }
 
     /// Deletes all entries. A crash may have left those of a chain whose creation is applied again.
@@ -124,7 +124,7 @@ impl NestedStore {
 
     fn open<T>(&self, access: impl FnOnce() -> Result<T, StoreError>) -> Result<T, StoreError> {
         // The visitor of a scan may read, too.
-        let is_closed = self.is_closed.read_recursive();
+        let is_closed = self.is_closed.read();
         if *is_closed {
             Err(StoreError::Stale)
         } else {
@@ -323,7 +323,7 @@ impl Nest {
             outer: Arc::clone(&self.0),
             number,
             bytes: bytes.unwrap_or_default().into(),
-            is_closed: RwLock::default(),
+            is_closed: RecursiveRwLock::default(),
         }))
     }
 

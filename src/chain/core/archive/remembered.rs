@@ -279,7 +279,7 @@ impl Archive {
                 };
             }
         }
-        let encoded = postcard::to_stdvec(&size).map_err(|error| damaged(&error))?;
+        let encoded = postcard::to_vec(&size).map_err(|error| damaged(&error))?;
         entries.insert(key(SIZE, b""), encoded);
         Ok(Step {
             version,
@@ -290,6 +290,6 @@ impl Archive {
     }
 }
 
-fn damaged(error: &postcard::Error) -> StoreError {
+fn damaged(error: &impl std::fmt::Display) -> StoreError {
     corrupt(Table::Meta, format!("the size of the contracts: {error}"))
 }

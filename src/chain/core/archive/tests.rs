@@ -98,7 +98,7 @@ fn a_revert_returns_no_more_blocks_than_fit_into_memory() {
             ..StateChanges::default()
         });
         let removed = removed.map(|removed| removed.len() as u64);
-        assert_eq!(removed, Some(count - 1).filter(|_| count < 100));
+        assert_eq!(removed, (count < 100).then(|| count - 1));
         assert!(archive.block_by_number(2).unwrap().is_none());
     }
 }

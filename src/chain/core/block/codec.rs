@@ -265,7 +265,7 @@ impl ReceiptRecord {
             l2: self
                 .l2
                 .as_ref()
-                .map(|fields| postcard::to_stdvec(fields).unwrap_or_default().into()),
+                .map(|fields| postcard::to_vec(fields).unwrap_or_default().into()),
         }
     }
 }

@@ -132,7 +132,7 @@ fn only_the_entry_of_older_versions_uses_up_the_settings_for_the_next_block() {
 #[test]
 fn the_stored_forms_stay() {
     let mut node = TestNode::new(spec(Hardfork::LATEST));
-    let bytes = |step: &ChaosStep| hex::encode(postcard::to_stdvec(step).unwrap());
+    let bytes = |step: &ChaosStep| hex::encode(postcard::to_vec(step).unwrap());
     let reorg = Reorg {
         url: URL,
         depth: 2,
@@ -145,7 +145,7 @@ fn the_stored_forms_stay() {
     }];
     let (blocks, reason) = (Vec::new(), "a".to_owned());
     let first = delayed(&node, 0, 5);
-    let transaction = hex::encode(postcard::to_stdvec(&first.transaction).unwrap());
+    let transaction = hex::encode(postcard::to_vec(&first.transaction).unwrap());
     for (step, wanted) in [
         (plan(0.0), "00020907000200".to_owned()),
         (ChaosStep::End(URL), "020209".to_owned()),
@@ -170,7 +170,7 @@ fn the_stored_forms_stay() {
         Extension::Reorg(Vec::new()),
         Extension::Chaos(ChaosStep::Mined),
     ];
-    let extensions = postcard::to_stdvec(&extensions).unwrap();
+    let extensions = postcard::to_vec(&extensions).unwrap();
     assert_eq!(hex::encode(extensions), "07000805");
     assert_eq!(hex::encode(Pool::default().encode()), "010000");
     delay(&mut node, 0, 5);

@@ -33,14 +33,14 @@ struct Trailer {
 impl Entry {
     /// Encodes the entry.
     pub fn encode(&self) -> Result<Vec<u8>, CodecError> {
-        let bytes = postcard::to_extend(self, vec![FORMAT]).map_err(malformed)?;
+        let bytes = postcard::serialize_with_flavor(self, vec![FORMAT]).map_err(malformed)?;
         if self.applied.is_none() {
             return Ok(bytes);
         }
         let trailer = Trailer {
             applied: self.applied,
         };
-        postcard::to_extend(&trailer, bytes).map_err(malformed)
+        postcard::serialize_with_flavor(&trailer, bytes).map_err(malformed)
     }
 
     /// Decodes an entry.

@@ -173,8 +173,8 @@ impl Envelope {
         let Some(extension) = &self.extension else {
             return Ok(entry);
         };
-        let mut bytes =
-            postcard::to_extend(extension, vec![FORMAT]).map_err(|error| malformed(&error))?;
+        let mut bytes = postcard::serialize_with_flavor(extension, vec![FORMAT])
+            .map_err(|error| malformed(&error))?;
         bytes.extend(entry);
         Ok(bytes)
     }
@@ -227,7 +227,7 @@ impl Envelope {
     }
 }
 
-fn malformed(error: &postcard::Error) -> CodecError {
+fn malformed(error: &impl std::fmt::Display) -> CodecError {
     CodecError::Malformed(format!("{error}; a newer version may have written it"))
 }
 

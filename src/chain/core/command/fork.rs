@@ -189,8 +189,7 @@ impl ForkBase {
     pub fn family(&self) -> Family {
         self.network
             .as_ref()
-            .map(|network| network.family)
-            .unwrap_or_default()
+            .map_or_default(|network| network.family)
     }
 
     /// Returns the warnings about what is not emulated or not applied.

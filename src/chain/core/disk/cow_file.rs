@@ -6,7 +6,7 @@
 //! *Limit.* Memory holds the changed pages of 4 KiB. They are few, because such a store is only read.
 
 use parking_lot::Mutex;
-use redb::StorageBackend;
+use redb::{BackendError, StorageBackend};
 use std::{
     collections::{BTreeMap, btree_map::Entry},
     fs::File,
@@ -73,17 +73,17 @@ fn pieces(offset: u64, length: usize) -> impl Iterator<Item = (u64, usize, usize
 }
 
 impl StorageBackend for CowFile {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         Ok(self.changes.lock().length)
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         let changes = self.changes.lock();
         if offset + out.len() as u64 > changes.length {
-            return Err(io::ErrorKind::UnexpectedEof.into());
+            return Err(io::Error::from(io::ErrorKind::UnexpectedEof).into());
         }
         if changes.pages.is_empty() && offset + out.len() as u64 <= changes.file_length {
-            return read_at(&self.file, out, offset);
+            return Ok(read_at(&self.file, out, offset)?);
         }
         for (number, within, at, count) in pieces(offset, out.len()) {
             let target = &mut out[at..at + count];
@@ -97,7 +97,7 @@ impl StorageBackend for CowFile {
         Ok(())
     }
 
-    fn set_len(&self, length: u64) -> io::Result<()> {
+    fn set_len(&self, length: u64) -> Result<(), BackendError> {
         let mut changes = self.changes.lock();
         let first_gone = length.div_ceil(PAGE_BYTES as u64);
         changes.pages.split_off(&first_gone);
@@ -113,11 +113,11 @@ impl StorageBackend for CowFile {
         Ok(())
     }
 
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         Ok(())
     }
 
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
         let mut changes = self.changes.lock();
         changes.length = changes.length.max(offset + data.len() as u64);
         let file_length = changes.file_length;

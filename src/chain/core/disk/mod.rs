@@ -19,7 +19,7 @@ mod unsynced;
 mod write;
 
 pub use errors::OpenError;
-pub use redb::StorageBackend;
+pub use redb::{BackendError, StorageBackend};
 
 use crate::archive::{
     Batch, Entry, KeyRange, Order, Store, StoreSnapshot, Table, Visit, store::StoreError,
@@ -30,8 +30,8 @@ use parking_lot::{RwLock, RwLockWriteGuard};
 use praline_types::memory::cache_bytes;
 use read::{Snapshot, TableReader};
 use redb::{
-    Builder, Database, DatabaseError, Error, ReadableDatabase, TableDefinition, TableHandle,
-    WriteTransaction,
+    Builder, Database, DatabaseError, Error, ReadableDatabase, ReadableTable as _, TableDefinition,
+    TableHandle, WriteTransaction,
 };
 use std::{
     io,
@@ -254,7 +254,8 @@ fn stored_format(database: &Database) -> Result<Option<u32>, Failure> {
     {
         return Err(Failure::Foreign);
     }
-    let format = transaction.open_table(FORMAT_TABLE)?.get(FORMAT_KEY)?;
+    let table = transaction.open_table(FORMAT_TABLE)?;
+    let format = table.get(FORMAT_KEY)?;
     format
         .map(|format| Some(format.value()))
         .ok_or(Failure::Foreign)

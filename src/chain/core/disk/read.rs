@@ -8,7 +8,7 @@ use super::{
 use crate::archive::{
     Entries, KeyRange, Order, StoreError, StoreSnapshot, Table, Visit, packed::unpack,
 };
-use redb::{ReadOnlyTable, ReadTransaction};
+use redb::{ReadOnlyTable, ReadTransaction, ReadableTable as _};
 use std::{path::PathBuf, sync::OnceLock};
 
 /// An open table.
@@ -50,7 +50,7 @@ impl TableReader {
         let [start, end] = bounds
             .each_ref()
             .map(|bound| bound.as_ref().map(|key| &**key));
-        let mut entries = self.stored.range::<&[u8]>((start, end))?;
+        let mut entries = self.stored.range((start, end))?;
         let mut next = || match order {
             Order::Ascending => entries.next(),
             Order::Descending => entries.next_back(),
@@ -126,7 +126,7 @@ impl StoreSnapshot for Snapshot {
     fn entries_of(&self, wanted: &[Table]) -> Result<Entries, StoreError> {
         let mut tables = Vec::new();
         for table in wanted.iter().copied() {
-            let range = self.read(table, |reader| Ok(reader.stored.range::<&[u8]>(..)?))?;
+            let range = self.read(table, |reader| Ok(reader.stored.range_owned(..)?))?;
             tables.push((table, range));
         }
         let (path, keys) = (self.path.clone(), self.keys);

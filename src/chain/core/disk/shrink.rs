@@ -8,7 +8,9 @@ use super::{
     errors::{Failure, guarded, is_io, store_error},
 };
 use crate::archive::{StoreError, Table};
-use redb::{CompactionError, Database, ReadableDatabase as _, ReadableTableMetadata as _};
+use redb::{
+    CompactionError, CompactionMode, Database, ReadableDatabase as _, ReadableTableMetadata as _,
+};
 use std::sync::atomic::Ordering;
 
 /// The largest number of entries that a running node moves. Reads wait meanwhile.
@@ -29,7 +31,7 @@ impl ChainStore {
         let Some(database) = slot.as_mut() else {
             return Ok(false);
         };
-        let result = guarded(|| match database.compact() {
+        let result = guarded(|| match database.compact(CompactionMode::Balanced) {
             Err(CompactionError::TransactionInProgress) => Ok(false),
             Err(error) => Err(error.into()),
             Ok(_) => Ok(true),

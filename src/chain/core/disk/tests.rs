@@ -12,7 +12,7 @@ use crate::{
 };
 use alloy::{eips::eip2935::HISTORY_STORAGE_ADDRESS, primitives::Address};
 use proptest::prelude::*;
-use redb::{StorageBackend, backends::FileBackend};
+use redb::{BackendError, StorageBackend, backends::FileBackend};
 use std::{
     fs::{self, File, OpenOptions},
     io::{Seek, SeekFrom, Write},
@@ -437,20 +437,20 @@ impl FillingDisk {
 }
 
 impl StorageBackend for FillingDisk {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         self.file.len()
     }
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         self.file.read(offset, out)
     }
-    fn set_len(&self, len: u64) -> io::Result<()> {
+    fn set_len(&self, len: u64) -> Result<(), BackendError> {
         self.room()?;
         self.file.set_len(len)
     }
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         self.file.sync_data()
     }
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
         self.room()?;
         self.file.write(offset, data)
     }
@@ -465,7 +465,7 @@ fn a_full_disk_is_named_and_the_store_works_again_when_there_is_room() {
     let opener = move || {
         let mut options = File::options();
         let options = options.read(true).write(true).create(true).truncate(false);
-        let file = FileBackend::new(options.open(&file)?)?;
+        let file = FileBackend::new(options.open(&file)?);
         Builder::new().create_with_backend(FillingDisk {
             file,
             full: Arc::clone(&disk),

@@ -91,7 +91,7 @@ pub(super) fn remove_some(
         let mut stored = transaction.open_table(definition(removal.table))?;
         let last = keys.pack(removal.table, &removal.above);
         let above = (Bound::Excluded(&*last), Bound::Unbounded);
-        for entry in stored.range::<&[u8]>(above)?.take(Removal::STEP) {
+        for entry in stored.range(above)?.take(Removal::STEP) {
             let (key, value) = entry?;
             let value = unpack(removal.table, value.value())?;
             let plain = keys.unpack(removal.table, key.value());

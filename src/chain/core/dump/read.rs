@@ -223,7 +223,7 @@ impl<'a> StepBuilder<'a> {
             steps: Vec::new(),
             last_bytes: 0,
             fork,
-            zeroed: fork.map(State::zeroed_slots).unwrap_or_default(),
+            zeroed: fork.map_or_default(State::zeroed_slots),
             before: None,
             merges,
         }

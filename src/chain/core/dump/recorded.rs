@@ -197,7 +197,7 @@ pub struct Encoder {
 impl Encoder {
     /// Adds the trace of the next transaction.
     pub fn push(&mut self, trace: Option<&Trace>) {
-        let bytes = trace.and_then(|trace| postcard::to_stdvec(trace).ok());
+        let bytes = trace.and_then(|trace| postcard::to_vec(trace).ok());
         let bytes = bytes.filter(|bytes| self.bytes + bytes.len() <= BLOCK_BYTES_MAX);
         let bytes = bytes.unwrap_or_default();
         self.bytes += bytes.len();
@@ -212,7 +212,7 @@ impl Encoder {
     /// Returns the stored form of the block's traces.
     pub fn finish(self, block_hash: B256) -> Bytes {
         // Writing into memory cannot fail.
-        let bytes = postcard::to_extend(&self.traces, block_hash.to_vec());
+        let bytes = postcard::serialize_with_flavor(&self.traces, block_hash.to_vec());
         bytes.unwrap_or_default().into()
     }
 }

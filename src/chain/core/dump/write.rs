@@ -159,8 +159,10 @@ fn write_all(
             .filter(|first| *first > chain.spec().genesis.number),
         earlier_hashes: horizon
             .hashes
-            .chunks_exact(B256::len_bytes())
-            .map(B256::from_slice)
+            .as_chunks::<{ B256::len_bytes() }>()
+            .0
+            .iter()
+            .map(B256::from)
             .collect(),
     };
     serde_json::to_writer(&mut *out, &extension)?;
@@ -210,8 +212,7 @@ fn code_of(state: &State, info: &AccountInfo) -> alloy::primitives::Bytes {
     }
     state
         .code(info.code_hash)
-        .map(|code| code.original_bytes())
-        .unwrap_or_default()
+        .map_or_default(|code| code.original_bytes())
 }
 
 fn accounts(listing: &Listing<'_>, out: &mut Out<'_>) -> Result<(), DumpError> {

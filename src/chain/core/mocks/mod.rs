@@ -70,9 +70,7 @@ pub fn unmocked_code(state: &dyn StateRead, address: Address) -> Result<Bytes, S
 /// Returns the mocks of an address, the longest prefix first.
 pub fn mocks_at(state: &dyn StateRead, address: Address) -> Result<Vec<Mock>, StateError> {
     let dispatcher = Dispatcher::parse(address, code_at(state, address)?.original_byte_slice());
-    Ok(dispatcher
-        .map(|dispatcher| dispatcher.mocks().to_vec())
-        .unwrap_or_default())
+    Ok(dispatcher.map_or_default(|dispatcher| dispatcher.mocks().to_vec()))
 }
 
 /// Returns the mock that responds to a call.

@@ -38,9 +38,9 @@ impl Pool {
         // Writing into memory cannot fail. `decode` would reject the empty result.
         let delayed: Vec<&Delayed> = self.delayed().collect();
         let bytes = if delayed.is_empty() {
-            postcard::to_extend(&stored, vec![FORMAT])
+            postcard::serialize_with_flavor(&stored, vec![FORMAT])
         } else {
-            postcard::to_extend(&(stored, delayed), vec![DELAYED_FORMAT])
+            postcard::serialize_with_flavor(&(stored, delayed), vec![DELAYED_FORMAT])
         };
         let mut bytes = bytes.unwrap_or_default();
         // Only a changed price bump follows, so that other pools keep the bytes that release 9bdc5ad reads.

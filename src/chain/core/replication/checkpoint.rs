@@ -311,13 +311,16 @@ impl Sessions {
     }
 }
 
-fn encode(wire: &WireChain, fork: Option<&Arc<ForkBase>>) -> Result<Vec<u8>, postcard::Error> {
+fn encode(
+    wire: &WireChain,
+    fork: Option<&Arc<ForkBase>>,
+) -> Result<Vec<u8>, Box<dyn std::error::Error>> {
     let format = fork.map_or(FORMAT, |_| FORK_FORMAT)
         + u8::from(wire.lacks_snapshots) * SEPARATE_SNAPSHOTS
         + u8::from(wire.lacks_requests) * SEPARATE_REQUESTS;
-    let mut bytes = postcard::to_extend(wire, vec![format])?;
+    let mut bytes = postcard::serialize_with_flavor(wire, vec![format])?;
     if let Some(base) = fork {
-        bytes = postcard::to_extend(base, bytes)?;
+        bytes = postcard::serialize_with_flavor(base, bytes)?;
     }
     let increases: Vec<_> = wire.heads().map(|head| head.increased_to).collect();
     let trailer = Trailer {
@@ -326,15 +329,14 @@ fn encode(wire: &WireChain, fork: Option<&Arc<ForkBase>>) -> Result<Vec<u8>, pos
         listed: wire.settings.listed.iter().copied().collect(),
         finality: wire.settings.finality,
     };
-    let bytes = postcard::to_extend(&(increases, trailer), bytes)?;
+    let bytes = postcard::serialize_with_flavor(&(increases, trailer), bytes)?;
     let has_appendix = wire.appendix != Appendix::default();
     if wire.tokens.is_empty() && !has_appendix {
         return Ok(bytes);
     }
-    let mut bytes = postcard::to_extend(&wire.tokens, bytes)?;
+    let mut bytes = postcard::serialize_with_flavor(&wire.tokens, bytes)?;
     if has_appendix {
-        serde_json::to_writer(&mut bytes, &wire.appendix)
-            .map_err(|_| postcard::Error::SerdeSerCustom)?;
+        serde_json::to_writer(&mut bytes, &wire.appendix)?;
     }
     Ok(bytes)
 }

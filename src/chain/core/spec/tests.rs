@@ -159,7 +159,7 @@ fn added_accounts_are_stored_and_local_options_are_not() {
     let plain = ChainSpec::dev(Hardfork::LATEST, 0, Vec::new(), U256::ZERO);
     let mut spec = plain.clone();
     spec.local.shares_seconds = Some(true);
-    let bytes = |spec: &ChainSpec| postcard::to_allocvec(spec).unwrap();
+    let bytes = |spec: &ChainSpec| postcard::to_vec(spec).unwrap();
     assert_eq!(bytes(&spec), bytes(&plain));
     assert_ne!(spec, plain);
     let mut spec = plain;

@@ -49,7 +49,7 @@ pub use {default_gas::default_gas, halt::HaltKind, later_blocks::LaterBlocks};
 #[derive(Debug, thiserror::Error)]
 pub enum CallError {
     /// The call reverted, with the decoded reason (`Error(string)`, `Panic(uint256)`) if it is printable.
-    #[error("execution reverted{}", .reason.as_ref().map(|r| format!(": {r}")).unwrap_or_default())]
+    #[error("execution reverted{}", .reason.as_ref().map_or_default(|r| format!(": {r}")))]
     Reverted {
         /// The decoded reason.
         reason: Option<String>,

@@ -324,8 +324,9 @@ fn entries_and_dispatchers_keep_their_bytes() {
     let set = Extension::Mocks(returning(CONTRACT, &[1], &[2, 3]));
     let clear = Extension::Mocks(MockChange::Clear(vec![CONTRACT]));
     let address = "c0".repeat(20);
-    let encoded =
-        |extension| hex::encode(postcard::to_extend(extension, Vec::<u8>::new()).unwrap());
+    let encoded = |extension| {
+        hex::encode(postcard::serialize_with_flavor(extension, Vec::<u8>::new()).unwrap())
+    };
     assert_eq!(encoded(&set), format!("0a0014{address}010102020300"));
     assert_eq!(encoded(&clear), format!("0a010114{address}"));
 

@@ -66,6 +66,8 @@ pub(super) fn json(
         diff_mode: Some(options.diff_mode),
         disable_code: Some(options.disable_code),
         disable_storage: Some(options.disable_storage),
+        // revm-inspectors ignores it, so the empty accounts are added below.
+        include_empty: None,
     };
     let failed = |DatabaseError(error)| TraceError::State(error);
     let frame = GethTraceBuilder::new(Vec::new())

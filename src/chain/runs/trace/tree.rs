@@ -258,7 +258,7 @@ fn name(node: &mut CallTraceNode, names: &dyn TreeNames) {
     }
     decoded.return_data = returned.or(decoded.return_data.take());
     if node.children.is_empty() && names.is_mocked(trace.address, &trace.data, &trace.output) {
-        let output = Some(trace.output.to_string()).filter(|_| !trace.output.is_empty());
+        let output = (!trace.output.is_empty()).then(|| trace.output.to_string());
         let text = trace
             .decoded()
             .return_data

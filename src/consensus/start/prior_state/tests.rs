@@ -61,7 +61,7 @@ fn log_id(term: u64, index: u64) -> LogId {
 
 /// Returns the state of an application that has applied this entry.
 fn applied(last: LogId) -> AppliedState {
-    let record = postcard::to_stdvec(&(Some(last), StoredMembership::default())).unwrap();
+    let record = postcard::to_vec(&(Some(last), StoredMembership::default())).unwrap();
     AppliedState {
         position: Some(LogPosition {
             term: last.leader_id.term,

@@ -1,7 +1,6 @@
 //! Tests handovers, and the watches of the leader.
 
 use super::*;
-use futures::FutureExt as _;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

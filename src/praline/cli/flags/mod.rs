@@ -310,7 +310,7 @@ pub(super) fn command_for(words: &[OsString]) -> clap::Command {
             return arg.hide(true);
         }
         // Only `--help` shows defaults and details.
-        let help = arg.get_help().map(ToString::to_string).unwrap_or_default();
+        let help = arg.get_help().map_or_default(ToString::to_string);
         let end = [" [", "; ", ": ", ". "]
             .iter()
             .filter_map(|separator| help.find(separator))

@@ -373,7 +373,7 @@ pub(crate) fn check_owner(config: &Config, survey: &DirSurvey) -> Result<(), Nod
             path,
             config: config.name(),
             expected: short(wanted),
-            found: found.config_id().map(short).unwrap_or_default(),
+            found: found.config_id().map_or_default(short),
         });
     }
     let mut members = config.members.iter().map(|config| &config.member);

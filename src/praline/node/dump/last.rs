@@ -78,7 +78,7 @@ impl LastDumps {
     pub(crate) fn read(dir: Option<&Path>) -> Self {
         Self {
             dir: dir.map(Path::to_owned),
-            files: dir.map(recorded).unwrap_or_default(),
+            files: dir.map_or_default(recorded),
         }
     }
 

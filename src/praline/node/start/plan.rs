@@ -151,7 +151,7 @@ fn common_cluster(own: &[DirSurvey], random_id: ClusterId) -> Result<Option<Clus
         .iter()
         .filter_map(|survey| Some((survey.identity?.cluster_id?, survey)));
     let Some((cluster, first)) = joined.next() else {
-        return Ok(Some(random_id).filter(|_| !own.iter().any(DirSurvey::is_used)));
+        return Ok((!own.iter().any(DirSurvey::is_used)).then_some(random_id));
     };
     match joined.find(|(other, _)| *other != cluster) {
         Some((_, other)) => Err(NodeError::TwoClusters(

@@ -126,7 +126,7 @@ impl OldBlocks {
                     window.saturating_add(head.timestamp.saturating_sub(jump.from)),
                 ));
                 let name = shared.policy.chain_name();
-                let name = name.map(|name| format!("`{name}`: ")).unwrap_or_default();
+                let name = name.map_or_default(|name| format!("`{name}`: "));
                 warning = Some(format!(
                     "{name}the chain's time jumps by {} at block {}, so pruning by age waits for {} (`--prune-wait`). If the time is wrong, \
                      restart a member with `--keep-history all`, and take a backup",

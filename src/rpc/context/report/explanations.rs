@@ -165,9 +165,7 @@ async fn explain(call: &Call, failure: Failure, print: Option<Print>) -> Option<
         (cfg!(feature = "server") && call.node.kept_failures.add(id, &failed)).then_some(id)
     });
 
-    let link = kept
-        .map(|id| debug_link(call, format_args!("failure/{id}")))
-        .unwrap_or_default();
+    let link = kept.map_or_default(|id| debug_link(call, format_args!("failure/{id}")));
     if let Some(Print(print)) = print {
         print(&format!("{}{link}\n", trace.explanation()));
     }

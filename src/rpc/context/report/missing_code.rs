@@ -62,9 +62,7 @@ pub(crate) fn warn(context: &Context, view: &View, to: Address, input: &[u8]) {
             "`{}` was called at {to}, which has no code{}, so the call did nothing; deploy the \
              contract, or check its address",
             function.name,
-            chain
-                .map(|name| format!(" on `{name}`"))
-                .unwrap_or_default(),
+            chain.map_or_default(|name| format!(" on `{name}`")),
         );
     }
 }

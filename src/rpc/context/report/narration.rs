@@ -322,7 +322,7 @@ fn describe(
     let limits = TraceLimits {
         bytes: node_limits.response_bytes,
         stopwatch: &stopwatch,
-        memory: Some(&memory).filter(|_| block.transactions.len() > 1),
+        memory: (block.transactions.len() > 1).then_some(&memory),
     };
     limits.keep_replay(view.chain(), block);
 
@@ -418,7 +418,7 @@ pub(crate) fn debug_link(context: &Context, page: std::fmt::Arguments<'_>) -> St
         (CHAIN_PREFIX, context.chain_name()),
         ("/branch/", context.branch.as_deref()),
     ]
-    .map(|(prefix, name)| name.map(|name| [prefix, name].concat()).unwrap_or_default());
+    .map(|(prefix, name)| name.map_or_default(|name| [prefix, name].concat()));
     format!("\n    Debug: {origin}{main}{chain}{branch}/#/{page}")
 }
 

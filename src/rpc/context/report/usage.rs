@@ -80,6 +80,6 @@ impl Usage {
 
     /// Counts the branches. The caller must not hold their lock.
     pub(crate) fn branches(&self) -> BranchUsage {
-        self.branches.get().map(|count| count()).unwrap_or_default()
+        self.branches.get().map_or_default(|count| count())
     }
 }

@@ -137,7 +137,7 @@ impl Store {
             Entry::Occupied(open) => return Ok(open.into_mut()),
             Entry::Vacant(missing) => missing,
         };
-        let infix = network.map(|id| format!(".{id}")).unwrap_or_default();
+        let infix = network.map_or_default(|id| format!(".{id}"));
         let path = self.dir.join(format!("{}{infix}.block", self.name));
         let mut options = File::options();
         options.read(true).write(true).create(true).truncate(false);

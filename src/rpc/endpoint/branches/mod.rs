@@ -253,8 +253,7 @@ impl Branches {
         let used = origin
             .set
             .as_ref()
-            .map(|set| Arc::clone(&set.used))
-            .unwrap_or_default();
+            .map_or_default(|set| Arc::clone(&set.used));
         *used.lock() = chain.node.host.uptime();
         self.count.fetch_add(1, Relaxed);
         Ok(Branch {

@@ -202,7 +202,7 @@ async fn logs_of(call: &Call, hash: B256, is_transaction: bool) -> Result<Vec<Se
     if is_transaction {
         let receipt: Option<Receipt> =
             ask(call, "eth_getTransactionReceipt", json!([hash])).await?;
-        return Ok(receipt.map(|receipt| receipt.logs).unwrap_or_default());
+        return Ok(receipt.map_or_default(|receipt| receipt.logs));
     }
     let block: Value = ask(call, "eth_getBlockByHash", json!([hash, false])).await?;
     if block.is_null() {

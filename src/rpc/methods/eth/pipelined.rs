@@ -76,7 +76,7 @@ impl<'a> Pipelined<'a> {
 }
 
 fn leadership(call: &Call) -> Leadership {
-    call.peers().map(Peers::leadership).unwrap_or_default()
+    call.peers().map_or_default(Peers::leadership)
 }
 
 /// Returns whether a transaction may share a block with these earlier ones. The leader checks its

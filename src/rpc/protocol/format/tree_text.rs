@@ -92,7 +92,7 @@ pub fn tree_text(json: &[u8], width: usize, shows_libraries: bool) -> serde_json
         }
         let bars =
             "│ ".repeat(level.min(width.saturating_sub(GAS_COLUMNS + TEXT_COLUMNS_MIN + 4) / 2));
-        let gas = row.gas.map(|gas| gas.to_string()).unwrap_or_default();
+        let gas = row.gas.map_or_default(|gas| gas.to_string());
         wrap(
             &mut out,
             [

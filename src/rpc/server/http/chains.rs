@@ -69,7 +69,7 @@ pub(super) async fn enter(
         return Ok(None);
     }
     caller
-        .check_chain(Some(name.as_str()).filter(|_| rest != METRICS))
+        .check_chain((rest != METRICS).then_some(name.as_str()))
         .map_err(forbid)?;
     if let Some(response) = refusal(request, Target::of(&rest, shared), caller, shared) {
         return Err(response);

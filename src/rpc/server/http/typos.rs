@@ -47,9 +47,7 @@ pub(super) fn check(path: &str, shared: &Shared) -> Result<(), RouteError> {
         return Ok(());
     };
     let chain = shared.main().chain_name().filter(|_| kind != CHAIN);
-    let chain = chain
-        .map(|chain| format!("/{CHAIN}/{chain}"))
-        .unwrap_or_default();
+    let chain = chain.map_or_default(|chain| format!("/{CHAIN}/{chain}"));
     Err(RouteError {
         status: StatusCode::NOT_FOUND,
         message: format!(

@@ -291,7 +291,7 @@ async fn a_mining_request_keeps_its_time_and_its_transactions_under_a_stream() {
         };
         let first = [pay(0).await, pay(1).await];
         let stream = async {
-            for index in 2.. {
+            for index in 2..u64::MAX {
                 sleep(Duration::from_millis(200)).await;
                 pay(index).await;
             }

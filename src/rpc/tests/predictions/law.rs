@@ -335,7 +335,7 @@ fn logs_in(frame: &Value) -> Vec<Value> {
     for position in 0..=calls.len() {
         let is_here = |log: &&Value| number(&log["position"]) == position as u64;
         all.extend(own.iter().filter(is_here).cloned());
-        all.extend(calls.get(position).map(logs_in).unwrap_or_default());
+        all.extend(calls.get(position).map_or_default(logs_in));
     }
     all
 }

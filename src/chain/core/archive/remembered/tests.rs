@@ -116,7 +116,7 @@ fn beyond_the_limit_only_forgetting_makes_room() {
 fn the_bytes_of_a_change_are_pinned() {
     let bytes = |change: ContractsChange| {
         let extension = crate::command::Extension::Contracts(Arc::new(change));
-        hex::encode(postcard::to_stdvec(&extension).unwrap())
+        hex::encode(postcard::to_vec(&extension).unwrap())
     };
     assert_eq!(bytes(remember(&["s"], &["A"])), "0900010173010141");
     assert_eq!(bytes(ContractsChange::Forget), "0901");

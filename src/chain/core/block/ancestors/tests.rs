@@ -26,7 +26,7 @@ fn seven_blocks_of_proof_of_work_are_kept_and_none_after_the_merge() {
         assert_eq!(ancestors.header(header.hash_slow()), Some(header));
     }
     assert!(ancestors.has_ommer(ommer.hash_slow()));
-    let bytes = postcard::to_allocvec(&ancestors).unwrap();
+    let bytes = postcard::to_vec(&ancestors).unwrap();
     assert_eq!(
         postcard::from_bytes::<RecentAncestors>(&bytes).unwrap(),
         ancestors

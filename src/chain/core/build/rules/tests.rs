@@ -99,7 +99,7 @@ fn the_rules_keep_their_bytes() {
         keeps_zero_base_fee: false,
         imports_shared_seconds: true,
     };
-    let bytes = postcard::to_allocvec(&Extension::SetBlockRules(rules)).unwrap();
+    let bytes = postcard::to_vec(&Extension::SetBlockRules(rules)).unwrap();
     assert_eq!(hex::encode(bytes), "03010001");
     assert_eq!(
         serde_json::to_string(&rules).unwrap(),

@@ -124,7 +124,7 @@ fn the_entry_and_the_horizon_keep_their_bytes() {
         first_block: 1,
         first_state_block: 2,
     };
-    assert_eq!(postcard::to_stdvec(&extension).unwrap(), [4, 1, 2]);
+    assert_eq!(postcard::to_vec(&extension).unwrap(), [4, 1, 2]);
     let (mut node, _) = paid(3);
     node.extend(extension);
     let hash = node.chain.genesis_hash();

@@ -144,8 +144,8 @@ fn an_increase_out_of_the_clocks_range_is_refused() {
 #[test]
 fn seconds_of_version_0_1_0_are_the_same_bytes() {
     for seconds in [0, 1, -1, 86_400, -300, i64::MAX, i64::MIN] {
-        let old = postcard::to_allocvec(&seconds).unwrap();
-        assert_eq!(postcard::to_allocvec(&i128::from(seconds)).unwrap(), old);
+        let old = postcard::to_vec(&seconds).unwrap();
+        assert_eq!(postcard::to_vec(&i128::from(seconds)).unwrap(), old);
         assert_eq!(postcard::from_bytes::<i128>(&old).unwrap(), seconds.into());
     }
 }

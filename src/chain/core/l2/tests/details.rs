@@ -399,8 +399,8 @@ fn version_0_2_can_read_only_the_forks_without_details() {
             base.hardfork,
             base.gas_limit,
         );
-        let start = postcard::to_stdvec(&(ids, &base.facts, &base.shown, false, variant)).unwrap();
-        assert!(postcard::to_stdvec(&base).unwrap().starts_with(&start));
+        let start = postcard::to_vec(&(ids, &base.facts, &base.shown, false, variant)).unwrap();
+        assert!(postcard::to_vec(&base).unwrap().starts_with(&start));
         let record = crate::ForkRecord {
             base,
             added: Vec::new(),
@@ -416,8 +416,8 @@ fn a_dev_chain_keeps_its_digest_and_version_0_2_cannot_read_one_with_details() {
     let (mut old, mut new) = (plain.clone(), plain.clone());
     old.family = family;
     new.set_family(family);
-    let bytes = postcard::to_extend(&family, postcard::to_stdvec(&plain).unwrap());
-    assert_eq!(postcard::to_stdvec(&old), bytes);
+    let bytes = postcard::serialize_with_flavor(&family, postcard::to_vec(&plain).unwrap());
+    assert_eq!(postcard::to_vec(&old), bytes);
     assert_eq!(json!(old)["family"], json!(family));
     assert!(serde_json::from_value::<Family>(json!(new)["family"].clone()).is_err());
     assert_eq!(new.without_draft(), old);

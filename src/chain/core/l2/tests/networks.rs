@@ -91,7 +91,7 @@ fn each_network_gets_its_rules() {
 
 fn assert_survives_encoding(base: &ForkBase, name: &str) {
     assert!(base.is_encodable(), "{name}");
-    let bytes = postcard::to_stdvec(base).unwrap();
+    let bytes = postcard::to_vec(base).unwrap();
     assert_eq!(
         postcard::from_bytes::<ForkBase>(&bytes).unwrap(),
         *base,
@@ -162,8 +162,8 @@ fn a_fork_without_a_network_has_the_bytes_of_earlier_versions() {
     );
     let earlier = (ids, &base.facts, &base.shown, false, None::<u8>);
     assert_eq!(
-        postcard::to_stdvec(&base).unwrap(),
-        postcard::to_stdvec(&earlier).unwrap()
+        postcard::to_vec(&base).unwrap(),
+        postcard::to_vec(&earlier).unwrap()
     );
 }
 

@@ -127,7 +127,7 @@ mod tests {
         });
         let instance = Instance::before_0_2(B256::repeat_byte(0x33));
         let (address, key, id) = ("11".repeat(20), "22".repeat(32), "33".repeat(32));
-        let logged = |identity: Identity| hex::encode(postcard::to_stdvec(&identity).unwrap());
+        let logged = |identity: Identity| hex::encode(postcard::to_vec(&identity).unwrap());
         assert_eq!(
             logged(Identity::Accounts(Arc::clone(&random))),
             format!("00036120620114{address}20{key}")

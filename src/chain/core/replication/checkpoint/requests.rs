@@ -67,7 +67,7 @@ fn pages_of(ages: impl Iterator<Item = u64>) -> Vec<Page> {
 }
 
 fn bytes(value: &impl Serialize) -> Result<Vec<u8>, StoreError> {
-    postcard::to_stdvec(value).map_err(|error| StoreError::Backend(error.to_string()))
+    postcard::to_vec(value).map_err(|error| StoreError::Backend(error.to_string()))
 }
 
 /// Adds the changes to `batch` that give `store` the outcomes and values of a chain with this version.

@@ -119,7 +119,7 @@ fn encode(snapshot: &Snapshot, previous: &Hashes) -> Result<Vec<u8>, StoreError>
         next_block: snapshot.next_block,
         version: snapshot.version,
     };
-    postcard::to_stdvec(&stored).map_err(|error| StoreError::Backend(error.to_string()))
+    postcard::to_vec(&stored).map_err(|error| StoreError::Backend(error.to_string()))
 }
 
 /// A decoded snapshot without its state. `wire.hashes` is empty.

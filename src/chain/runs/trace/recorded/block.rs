@@ -301,7 +301,7 @@ impl<'a> RecordedBlock<'a> {
     pub fn error(&self, index: usize, limits: TraceLimits<'_>) -> Result<Bytes, TraceError> {
         let top = self.trace(index, limits)?.calls.into_iter().next();
         let reverted = top.filter(|top| top.result() == InstructionResult::Revert);
-        Ok(reverted.map(|top| top.output).unwrap_or_default())
+        Ok(reverted.map_or_default(|top| top.output))
     }
 
     /// Returns the indices of the transactions with an account as sender or recipient of any frame.

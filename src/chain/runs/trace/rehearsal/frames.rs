@@ -65,7 +65,7 @@ impl Frames {
     /// Returns the transaction's own call.
     pub(super) fn outermost(&self) -> Call {
         let first = self.all.first();
-        first.map(|frame| frame.call.clone()).unwrap_or_default()
+        first.map_or_default(|frame| frame.call.clone())
     }
 
     /// Returns what identifies a frame in two runs that may take different paths.

@@ -79,8 +79,8 @@ async fn creations(call: &Call, addresses: &str) -> Result<Value, String> {
         all.extend(creation.map(|creation| json!({
             "contractAddress": address.to_ascii_lowercase(), "contractCreator": creation.sender, "txHash": creation.transaction,
             "blockNumber": creation.block.to_string(), "timestamp": creation.timestamp.to_string(),
-            "contractFactory": creation.factory.map(hex::encode_prefixed).unwrap_or_default(),
-            "creationBytecode": creation.code.as_ref().map(hex::encode_prefixed).unwrap_or_default(),
+            "contractFactory": creation.factory.map_or_default(hex::encode_prefixed),
+            "creationBytecode": creation.code.as_ref().map_or_default(hex::encode_prefixed),
         })));
     }
     if all.is_empty() {
@@ -120,16 +120,14 @@ fn source_code(place: &Place) -> Value {
         ("SourceCode", input.unwrap_or_default()),
         (
             "ConstructorArguments",
-            place.arguments().map(hex::encode).unwrap_or_default(),
+            place.arguments().map_or_default(hex::encode),
         ),
         ("ABI", record.abi.to_string()),
         ("ContractName", record.name.clone()),
         ("ContractFileName", found.path().to_owned()),
         (
             "CompilerVersion",
-            version
-                .map(|version| format!("v{version}"))
-                .unwrap_or_default(),
+            version.map_or_default(|version| format!("v{version}")),
         ),
         (
             "OptimizationUsed",

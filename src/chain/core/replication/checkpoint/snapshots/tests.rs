@@ -80,7 +80,7 @@ fn the_entry_of_a_snapshot_keeps_its_bytes() {
         added: vec![(3, B256::repeat_byte(4))],
     };
     let bytes = [&[1, 1, 2, 1, 3, 32][..], &[4; 32]].concat();
-    assert_eq!(postcard::to_stdvec(&changes).unwrap(), bytes);
+    assert_eq!(postcard::to_vec(&changes).unwrap(), bytes);
 
     let mut node = separate();
     node.cheat(Cheat::Snapshot);
