@@ -49,10 +49,10 @@ exempt_javascript() {
 types() {
     npm_tools || return 1
     local report
-    report=$(tsc --noEmit --allowJs --checkJs --strict --pretty false --target es2023 --module nodenext \
+    report=$(tsc --noEmit --allowJs --checkJs --strict --pretty false --target es2025 --module nodenext \
         --typeRoots scripts/lint/node_modules/@types --types node "$@") && return 0
     [[ $report == *"error TS"* ]] && ! grep 'error TS' <<<"$report" |
-        grep -vE "^[^(]*node_modules/|\.d\.m?ts\(.*Cannot find module 'hardhat/|/stand-ins/.*Cannot find module 'praline-node" |
+        grep -vE "^[^(]*node_modules/|\.d\.m?ts\(.*Cannot find module .*'hardhat/|/stand-ins/.*Cannot find module 'praline-node" |
         grep -vFf <(sed 's/$/(/' scripts/lint/exempt.txt)
 }
 

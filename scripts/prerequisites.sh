@@ -34,18 +34,18 @@ for name; do
         need 'rustfmt: rustup component add rustfmt' cargo fmt --version
         ;;
     node)
-        need_version node 20.19
+        need_version node 26.0
         need npm npm --version
         need 'ps (on Debian, the package procps)' ps -p $$
         ;;
     python)
-        need_version python3 3.10
+        need_version python3 3.15
         need "Python's venv (on Debian, the package python3-venv)" python3 -c 'import ensurepip, venv'
         ;;
-    go) need_version go 1.25 version ;;
+    go) need_version go 1.27 version ;;
     java)
-        need_version javac 17
-        need Maven command -v mvn
+        need_version javac 25
+        need_version mvn 3.10
         ;;
     *) echo "unknown prerequisite \`$name\`" >&2 && exit 2 ;;
     esac

@@ -3,7 +3,7 @@
 #
 #   scripts/site.sh [DIR]     to DIR, which must be new or empty; by default to `site` in the target directory
 #
-# Needs Node 20. Without mdBook 0.5 on the path, it installs one to the target directory, with micromamba or else with cargo.
+# Needs Node 26. Without mdBook 0.5 on the path, it installs one to the target directory, with micromamba or else with cargo.
 # scripts/site/stage.mjs has the rule for links that leave docs/.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)

@@ -140,8 +140,8 @@ lacks() {
     promtool) command -v promtool >/dev/null || echo 'promtool, which comes with Prometheus' ;;
     linux) [[ $(uname) == Linux ]] || echo Linux ;;
     valgrind) command -v valgrind >/dev/null || echo valgrind ;;
-    go) scripts/prerequisites.sh go 2>/dev/null || echo 'Go 1.25 or later' ;;
-    java) scripts/prerequisites.sh java 2>/dev/null || echo 'JDK 17 or later, and Maven' ;;
+    go) scripts/prerequisites.sh go 2>/dev/null || echo 'Go 1.27 or later' ;;
+    java) scripts/prerequisites.sh java 2>/dev/null || echo 'JDK 25 or later, and Maven 3.10' ;;
     esac
 }
 

@@ -23,7 +23,7 @@
 #   --without=STEP,…     leaves these steps for a later run
 #   --status             prints the commit at which each step passed, and runs nothing
 #
-# Needs Rust, a C compiler, Perl, Node 20.19 with npm, and Python 3.10 with venv, and checks that first. With cargo-nextest the Rust
+# Needs Rust, a C compiler, Perl, Node 26 with npm, and Python 3.15 with venv, and checks that first. With cargo-nextest the Rust
 # tests take less time. Packages and tools go to ignored directories. Only root and CI install a missing Chromium; CHROMIUM names one.
 # Servers use free ports and temporary directories. The last line has the numbers of
 # passed, failed and skipped tests; the exit code is 1 if any failed. Tests that cannot run here are listed with their reasons.

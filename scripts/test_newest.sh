@@ -10,8 +10,6 @@ copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT
 git ls-files -z | tar -c --null -T - | tar -x -C "$copy"
 
-# Hardhat 3 needs Node 22, and npm leaves out the optional packages of another Node.
-PATH="$(dirname "$(node -e "import('./tests/projects/node22.mjs').then(({ node22 }) => console.log(node22()))")"):$PATH"
 cd "$copy"
 install() { npm install --prefix "$@" --ignore-scripts --legacy-peer-deps --no-audit --no-fund --loglevel=error; }
 install tests/clients viem@latest ethers@latest

@@ -6,8 +6,7 @@ cd "$(dirname "$0")/.."
 python="${CARGO_TARGET_DIR:-$PWD/target}/brownie"
 
 node tests/projects/install.mjs
-node22=$(node --input-type=module -e "console.log((await import('./tests/projects/node22.mjs')).node22())")
-PATH="$(dirname "$node22"):$PATH" npm ci --prefix tests/projects/tools --ignore-scripts --no-audit --no-fund
+npm ci --prefix tests/projects/tools --ignore-scripts --no-audit --no-fund
 python3 -m venv "$python"
 "$python/bin/pip" install --quiet -r tests/projects/tools/requirements.txt
 BROWNIE_PYTHON="$python/bin/python" node tests/projects/alone.mjs tools/test.mjs

@@ -20,20 +20,20 @@ jobs:
           fetch-depth: 0 # scripts/old.sh builds the last release
       - uses: actions/setup-node@v6
         with:
-          node-version: 20
+          node-version: 26
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11"
+          python-version: "3.15"
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           cache-dependency-path: tests/go/go.sum
       - uses: actions/setup-java@v5
         with:
           distribution: temurin
-          java-version: 17
+          java-version: 25
           cache: maven
-      - run: rustup toolchain install 1.95 --profile minimal --component clippy,rustfmt && rustup default 1.95
+      - run: rustup toolchain install 1.100 --profile minimal --component clippy,rustfmt && rustup default 1.100
       - name: Install actionlint
         run: GOBIN="$HOME/.cargo/bin" go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
       - uses: taiki-e/install-action@v2
@@ -47,7 +47,7 @@ jobs:
             target/debug/build
             target/debug/deps
             target/tab
-          key: rust-1.95-${{ hashFiles('Cargo.lock', 'Cargo.toml', 'src/build/test_features/Cargo.toml') }}
+          key: rust-1.100-${{ hashFiles('Cargo.lock', 'Cargo.toml', 'src/build/test_features/Cargo.toml') }}
       - uses: actions/cache@v5
         with:
           path: |
@@ -71,14 +71,14 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: 20
-      - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
+          node-version: 26
+      - run: rustup toolchain install 1.100 --profile minimal && rustup default 1.100
       - uses: actions/cache@v5
         with:
           path: |
             ~/.cargo/registry
             target
-          key: rust-1.95-${{ matrix.runner }}-${{ hashFiles('Cargo.lock', 'Cargo.toml') }}
+          key: rust-1.100-${{ matrix.runner }}-${{ hashFiles('Cargo.lock', 'Cargo.toml') }}
       - name: Build and try the binaries
         run: scripts/package.sh binaries packages
         env:
@@ -87,7 +87,7 @@ jobs:
       - uses: actions/setup-python@v6
         if: runner.os == 'macOS'
         with:
-          python-version: "3.11"
+          python-version: "3.15"
       - name: Run README's test command
         if: runner.os == 'macOS'
         run: scripts/test.sh

@@ -71,7 +71,7 @@ jobs:
           path: tab-web
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
       - run: rustup toolchain install stable --profile minimal --component llvm-tools && rustup default stable
       - name: Build and try the binaries
         run: scripts/package.sh binaries packages
@@ -87,7 +87,7 @@ jobs:
           overwrite: true
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.12"
+          python-version: "3.15"
       - uses: actions/download-artifact@v7
         with:
           name: notices
@@ -123,7 +123,7 @@ jobs:
           merge-multiple: true
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
       - uses: actions/download-artifact@v7
         with:
           name: notices
@@ -221,7 +221,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
       - run: rustup toolchain install stable --profile minimal && rustup default stable
       - run: scripts/site.sh site
       - uses: actions/upload-pages-artifact@v5

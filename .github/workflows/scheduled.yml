@@ -36,12 +36,12 @@ jobs:
           fetch-depth: 0 # `cargo install --git` cannot fetch from a shallow clone, and scripts/old.sh needs the last release
       - uses: actions/setup-node@v6
         with:
-          node-version: 20
+          node-version: 26
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           cache-dependency-path: tests/go/go.sum
-      - run: rustup toolchain install 1.95 --profile minimal --component llvm-tools && rustup default 1.95
+      - run: rustup toolchain install 1.100 --profile minimal --component llvm-tools && rustup default 1.100
       - uses: taiki-e/install-action@v2
         with:
           tool: cargo-deny@0.19.0,cargo-nextest

@@ -47,14 +47,14 @@ function reasonToStay(/** @type {any} */ { globalOptions }, /** @type {any} */ {
 }
 
 /** A suite may drop a connection without closing it. */
-const dropped = new FinalizationRegistry((/** @type {HardhatChain} */ chain) => chain.close().catch(() => {}));
+const dropped = new FinalizationRegistry((/** @type {InstanceType<typeof HardhatChain>} */ chain) => chain.close().catch(() => {}));
 
 /** Passes a chain's events on, without keeping the provider alive. */
-function forward(/** @type {HardhatChain} */ chain, /** @type {WeakRef<any>} */ provider) {
+function forward(/** @type {InstanceType<typeof HardhatChain>} */ chain, /** @type {WeakRef<any>} */ provider) {
   for (const event of ['message', 'notification']) chain.on(event, (value) => provider.deref()?.emit(event, value));
 }
 
-/** @type {(context: any, connection: any) => Promise<HardhatChain | undefined>} */
+/** @type {(context: any, connection: any) => Promise<InstanceType<typeof HardhatChain> | undefined>} */
 async function chainFor(context, connection) {
   const { networkName, networkConfig, chainType, provider } = connection;
   if (networkConfig.type !== 'edr-simulated' || isOff()) return undefined;
@@ -82,7 +82,7 @@ async function builtInHooks({ config }) {
   return (await manager.hookHandlers.network()).default();
 }
 
-/** @type {(chain: HardhatChain, request: {id: unknown, method: string, params?: any}) => Promise<object>} */
+/** @type {(chain: InstanceType<typeof HardhatChain>, request: {id: unknown, method: string, params?: any}) => Promise<object>} */
 async function respond(chain, request) {
   const result = await chain.request(request);
   // Hardhat keeps only the second part of the client's version.
@@ -91,7 +91,7 @@ async function respond(chain, request) {
 
 /** @returns {Promise<Record<string, Hook>>} */
 async function networkHooks() {
-  /** @type {WeakMap<object, Promise<HardhatChain | undefined>>} */
+  /** @type {WeakMap<object, Promise<InstanceType<typeof HardhatChain> | undefined>>} */
   const chains = new WeakMap();
   /** @type {Record<string, Hook> | undefined} */
   let builtIn;

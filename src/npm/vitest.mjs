@@ -61,7 +61,7 @@ async function runningNode() {
   return undefined;
 }
 
-/** @type {(flags: string[], chains: readonly (string | number)[], networks: object) => NodeProcess} */
+/** @type {(flags: string[], chains: readonly (string | number)[], networks: object) => InstanceType<typeof NodeProcess>} */
 function spawnNode(flags, chains, networks) {
   const urls = Object.entries(networks).map(([name, url]) => {
     if (!url) throw new Error(`praline: the network \`${name}\` has no URL`);

@@ -7,16 +7,15 @@
 
   <!-- Maven only resolves the libraries. run.sh compiles and runs the tests. -->
   <dependencies>
-    <!-- This is the last web3j that runs on Java 17. -->
     <dependency>
       <groupId>org.web3j</groupId>
       <artifactId>core</artifactId>
-      <version>4.13.0</version>
+      <version>6.1.0</version>
     </dependency>
     <dependency>
       <groupId>org.web3j</groupId>
       <artifactId>codegen</artifactId>
-      <version>4.13.0</version>
+      <version>6.1.0</version>
       <!-- The generator brings an old JUnit, which would hide ours. -->
       <exclusions>
         <exclusion>
@@ -36,7 +35,7 @@
     <dependency>
       <groupId>org.junit.platform</groupId>
       <artifactId>junit-platform-console-standalone</artifactId>
-      <version>1.14.5</version>
+      <version>6.1.3</version>
     </dependency>
   </dependencies>
 
@@ -44,7 +43,7 @@
     <plugins>
       <plugin>
         <artifactId>maven-dependency-plugin</artifactId>
-        <version>3.8.1</version>
+        <version>3.11.0</version>
       </plugin>
     </plugins>
   </build>

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs web3j and the guide's Java examples against the binary that PRALINE names.
 #
-# Needs Java 17, Maven and the npm packages of tests/clients. PRALINE_COUNTS: see scripts/test.sh.
+# Needs Java 25, Maven and the npm packages of tests/clients. PRALINE_COUNTS: see scripts/test.sh.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
 binary=$(realpath "${PRALINE:-${CARGO_TARGET_DIR:-$root/target}/debug/praline}")

@@ -1,4 +1,4 @@
-// Runs test files of this folder that start their own nodes, with Node 22:
+// Runs test files of this folder that start their own nodes:
 //
 //   node tests/projects/alone.mjs FILE…
 //
@@ -6,10 +6,9 @@
 
 import { spawnSync } from 'node:child_process';
 import { appendFileSync } from 'node:fs';
-import { node22 } from './node22.mjs';
 
 const args = ['--test', '--test-concurrency=1', '--test-reporter=spec', '--test-timeout=1800000', ...process.argv.slice(2)];
-const { status, stdout } = spawnSync(node22(), args, { cwd: new URL('.', import.meta.url), encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] });
+const { status, stdout } = spawnSync(process.execPath, args, { cwd: new URL('.', import.meta.url), encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] });
 process.stdout.write(stdout);
 const [passed, failed, skipped] = ['pass', 'fail', 'skipped'].map((word) => Number(new RegExp(`^\\W*${word} (\\d+)`, 'm').exec(stdout)?.[1] ?? 0));
 if (process.env.PRALINE_COUNTS) appendFileSync(process.env.PRALINE_COUNTS, `drop-in ${passed} ${failed} ${skipped}\n`);

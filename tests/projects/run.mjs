@@ -16,7 +16,6 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { serve } from '../clients/lib/serve.mjs';
-import { node22 } from './node22.mjs';
 
 const here = fileURLToPath(new URL('.', import.meta.url));
 const [target = 'one', ...wanted] = process.argv.slice(2);
@@ -29,7 +28,7 @@ const PROJECTS = {
   hardhat3: {
     contracts: 'contracts',
     command: () => [
-      node22(),
+      process.execPath,
       createRequire(import.meta.url)
         .resolve('hardhat/package.json')
         .replace('package.json', 'dist/src/cli.js'),

@@ -22,7 +22,7 @@ class Branch extends Provider {
   chains = {};
 
   /**
-   * @param {Provider} parent the provider whose chain is copied
+   * @param {InstanceType<typeof Provider>} parent the provider whose chain is copied
    * @param {(method: string, params: unknown[]) => Promise<any>} request calls the node's main chain
    * @param {{name: string, url: string}} made the result of `branch_create`
    */
@@ -79,15 +79,14 @@ class Branch extends Provider {
     return this.disconnect();
   }
 
-  // Node 20 has the symbol from 20.5 on.
-  [Symbol.asyncDispose ?? Symbol.for('nodejs.asyncDispose')]() {
+  [Symbol.asyncDispose]() {
     return this.close();
   }
 }
 
 /**
  * Makes a branch of a provider's chain.
- * @param {Provider} parent
+ * @param {InstanceType<typeof Provider>} parent
  * @param {object} [options] those of `branch_create`
  * @param {(method: string, params: unknown[]) => Promise<any>} [request] calls the node's main chain
  * @returns {Promise<Branch>}

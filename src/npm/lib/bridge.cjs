@@ -62,7 +62,7 @@ async function bridge(given) {
     }
   }
 
-  /** @type {Job} */
+  /** @type {InstanceType<typeof Job>} */
   let server;
   const { port } = await new Promise((open, reject) => {
     const end = (/** @type {string} */ reason) => reject(new Error(`praline cannot listen: ${reason}`));

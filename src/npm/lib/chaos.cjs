@@ -85,7 +85,7 @@ class Chaos {
     await this.#call('chaos_delete', this.name);
   }
 
-  [Symbol.asyncDispose ?? Symbol.for('Symbol.asyncDispose')]() {
+  [Symbol.asyncDispose]() {
     return this.delete();
   }
 }

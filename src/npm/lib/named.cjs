@@ -7,7 +7,7 @@ const { Provider } = require('./provider.cjs');
 /** A provider for a named chain. The chain stays after `disconnect`. */
 class NamedChain extends Provider {
   /**
-   * @param {Provider} parent a provider of the same node
+   * @param {InstanceType<typeof Provider>} parent a provider of the same node
    * @param {{name: string, url: string}} listed
    */
   constructor(parent, { name, url }) {
@@ -24,7 +24,7 @@ class NamedChain extends Provider {
   }
 }
 
-/** @type {(parent: Provider, name: string) => Promise<NamedChain>} */
+/** @type {(parent: InstanceType<typeof Provider>, name: string) => Promise<NamedChain>} */
 async function findChain(parent, name) {
   const listed = await parent.request({ method: 'chain_list' });
   const [address] = (await /** @type {any} */ (parent)._start()).split(/\/(?:chain|branch)\//);
@@ -34,7 +34,7 @@ async function findChain(parent, name) {
   return new NamedChain(parent, found);
 }
 
-/** @type {(parent: Provider, options: object) => Promise<NamedChain>} */
+/** @type {(parent: InstanceType<typeof Provider>, options: object) => Promise<NamedChain>} */
 async function createChain(parent, options) {
   return new NamedChain(parent, await parent.request({ method: 'chain_create', params: [options] }));
 }

@@ -43,7 +43,7 @@ function makeFolder() {
 }
 
 function removeFolder(folder) {
-  // On Windows, a killed process holds its working directory a moment longer. Node 20's own retries skip that error.
+  // On Windows, a killed process holds its working directory a moment longer.
   for (const end = now() + REMOVE_LIMIT_MS; ; pause(20)) {
     try {
       rmSync(folder, { recursive: true, force: true });

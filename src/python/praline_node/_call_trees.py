@@ -18,7 +18,7 @@ READS = re.compile("eth_(?!send)|net_|web3_|debug_|txpool_|branch_|evm_snapshot|
 
 @dataclass
 class Execution:
-    chain: "Chain"
+    chain: Chain
     title: str
     subject: Any
     # This is unknown until a transaction's receipt is read.
@@ -42,7 +42,7 @@ class CallTrees:
             # A successful call is traced by running it again, which needs an unchanged chain.
             self._last_call = []
 
-    def notice(self, chain: "Chain", method: str, params: Any, response: dict[str, Any]) -> None:
+    def notice(self, chain: Chain, method: str, params: Any, response: dict[str, Any]) -> None:
         if method.startswith("eth_send") and (sent := _sent_hash(chain, params, response)):
             self._executions.append(Execution(chain, f"transaction {sent}", sent))
         elif "error" in response:
@@ -84,7 +84,7 @@ class CallTrees:
         return str(tree["text"]).rstrip()
 
 
-def _sent_hash(chain: "Chain", params: Any, response: dict[str, Any]) -> Any:
+def _sent_hash(chain: Chain, params: Any, response: dict[str, Any]) -> Any:
     result = response.get("result")
     if response.get("error", {}).get("code") == REVERTED and (not isinstance(params[0], dict) or "gas" in params[0]):
         # Nothing was estimated, so this is Hardhat's error for the transaction that it has just mined.

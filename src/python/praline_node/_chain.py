@@ -25,10 +25,10 @@ SHAREABLE = {"account", "accounts", "balance", "base_fee", "chain_id", "gas_limi
 READS = re.compile(r"eth_(?!send)|net_|web3_|debug_(?!set)|trace_|ots_|txpool_|branch_|\w+_list$")
 
 _ids = count()
-_unused: "weakref.WeakValueDictionary[str, Chain]" = weakref.WeakValueDictionary()
+_unused: weakref.WeakValueDictionary[str, Chain] = weakref.WeakValueDictionary()
 
 
-def new_chain(options: Mapping[str, Any]) -> "Chain":
+def new_chain(options: Mapping[str, Any]) -> Chain:
     """Starts a node, unless many run: pytest keeps the provider of each failed test, and hundreds stall a machine."""
     key = repr((options, os.getpid(), os.getcwd(), [item for item in os.environ.items() if "PRALINE_" in item[0]]))
     unused = _unused.get(key)
@@ -43,10 +43,10 @@ class Chain:
     def __init__(
         self,
         node: Node,
-        main: "Chain | None" = None,
+        main: Chain | None = None,
         made: Mapping[str, Any] | None = None,
         name: str = MAIN,
-        owner: "Chain | None" = None,
+        owner: Chain | None = None,
     ) -> None:
         """`made` is the result of `branch_create`. With an `owner`, whose end this chain shares, it has only a URL."""
         self.node, self.name = node, name
@@ -70,7 +70,7 @@ class Chain:
         # The newest entry of `cluster_failedCalls` that a traced test has seen.
         self.last_failure: object = None
 
-    def branch(self, chains: bool | Sequence[str] = False) -> "Chain":
+    def branch(self, chains: bool | Sequence[str] = False) -> Chain:
         options = {"ttl": 0, "chains": chains} if chains else {"ttl": 0}
         branch = Chain(self.node, self._main or self, self.call("branch_create", options), self.name)
         branch.renewed = dict(self.renewed)
@@ -85,7 +85,7 @@ class Chain:
             return self._set or {self.name: self.url}
         return {MAIN: self.url} | {chain["name"]: chain["url"] for chain in self.call("chain_list")}
 
-    def named(self, name: str) -> "Chain":
+    def named(self, name: str) -> Chain:
         if name == self.name:
             return self
         if self._owner:

@@ -46,7 +46,7 @@ class Coverage:
             rows.append([name, *(_share([hits for file in files for hits in file[kind].values()]) for kind in KINDS)])
         widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
         for name, *cells in rows:
-            yield "  ".join([name.ljust(widths[0]), *map(str.rjust, cells, widths[1:])])
+            yield "  ".join([name.ljust(widths[0]), *map(str.rjust, cells, widths[1:], strict=True)])
 
     def lcov(self) -> Iterator[str]:
         for path, kinds in sorted(self.files.items()):

@@ -21,7 +21,7 @@ class TestChain:
         self._has_ended = False
         self._lock = Lock()
 
-    def branch_of(self, main: "Chain") -> "Chain":
+    def branch_of(self, main: Chain) -> Chain:
         with self._lock:
             if self.branch is None:
                 if self._has_ended:
@@ -40,7 +40,7 @@ class TestChain:
 current: TestChain | None = None
 
 
-def chain_for_session(main: "Chain") -> "Chain":
+def chain_for_session(main: Chain) -> Chain:
     """Contracts of wider fixtures are bound to the session's provider, so that follows each test to its branch."""
     test = current
     return test.branch_of(main) if test else main

@@ -35,10 +35,10 @@ SOCKET_PATH_MAX = 100
 # Unused nodes are looked for whenever this many more are running.
 COLLECT_EVERY = 16
 
-running: set["Node"] = set()
+running: set[Node] = set()
 # For the plugin: options of all nodes, and what is called before one stops.
 extra_options: dict[str, object] = {}
-before_stop: list[Callable[["Node"], None]] = []
+before_stop: list[Callable[[Node], None]] = []
 
 
 class Node:

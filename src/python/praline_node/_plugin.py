@@ -1,7 +1,5 @@
 """The plugin for pytest. Every suite of the environment loads it, so web3.py is imported only by its fixtures."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import warnings
@@ -89,7 +87,7 @@ def _praline_branch(
 
 
 @pytest.hookimpl(hookwrapper=True)
-def pytest_fixture_setup(fixturedef: Any, request: pytest.FixtureRequest) -> Generator[None, Any, None]:
+def pytest_fixture_setup(fixturedef: Any, request: pytest.FixtureRequest) -> Generator[None, Any]:
     if request.scope == "function":
         yield
         return
@@ -146,7 +144,7 @@ def pytest_runtest_protocol() -> Iterator[None]:
 
 
 @pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_makereport() -> Generator[None, Any, None]:
+def pytest_runtest_makereport() -> Generator[None, Any]:
     report = (yield).get_result()
     if report.failed and _stacks.current and (text := _stacks.current.text()):
         report.sections.append(("Solidity stack traces", text))
@@ -164,7 +162,7 @@ class TracePlugin:
         node.workerinput["praline_width"] = self._width
 
     @pytest.hookimpl(hookwrapper=True)
-    def pytest_runtest_makereport(self) -> Generator[None, Any, None]:
+    def pytest_runtest_makereport(self) -> Generator[None, Any]:
         report = (yield).get_result()
         if report.failed and _call_trees.current and (text := _call_trees.current.text()):
             report.sections.append(("Solidity call trees", text))

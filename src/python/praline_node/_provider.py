@@ -13,7 +13,7 @@ from ._chain import Chain, new_chain
 from ._types import ChainOptions, ChainSummary, RefreshReport
 
 if TYPE_CHECKING:
-    from typing_extensions import Never, Self, Unpack
+    from typing import Never, Self, Unpack
 
 # The keywords of `create_chain` with other names in `chain_create`. The node refuses unknown ones.
 KEYS = {"source": "from", "chain_id": "chainId", "block_time": "blockTime"}
@@ -21,11 +21,11 @@ KEYS = {"source": "from", "chain_id": "chainId", "block_time": "blockTime"}
 
 class _OnChain:
     # The provider of a named chain follows the one that made it, which the plugin moves to each test's branch.
-    _leader: "_OnChain | None" = None
+    _leader: _OnChain | None = None
     # For the plugin's providers, this function chooses the chain of each request.
     _choose: Callable[[], Chain] | None = None
 
-    def __init__(self, *unexpected: "Never", **options: Any) -> None:
+    def __init__(self, *unexpected: Never, **options: Any) -> None:
         """Starts a node. The keywords are the flags of `praline`, such as `chain_id=5` and `no_mining=True`."""
         if unexpected:
             raise TypeError(
@@ -36,7 +36,7 @@ class _OnChain:
         self._own = new_chain(options)
 
     @classmethod
-    def _on(cls, chain: Chain, choose: Callable[[], Chain] | None = None) -> "Self":
+    def _on(cls, chain: Chain, choose: Callable[[], Chain] | None = None) -> Self:
         provider = cls.__new__(cls)
         super(_OnChain, provider).__init__()
         provider._own = chain
@@ -49,13 +49,13 @@ class _OnChain:
             self._own = self._leader._chain.named(self._own.name)
         return self._choose() if self._choose else self._own
 
-    def chain(self, name: str | int) -> "Self":
+    def chain(self, name: str | int) -> Self:
         """Returns a provider for a named chain, or for `main`, that ends with this one. A branch has only its set."""
         provider = self._on(self._chain.named(str(name)))
         provider._leader = self._leader or self
         return provider
 
-    def _create_chain(self, name: str, options: ChainOptions) -> "Self":
+    def _create_chain(self, name: str, options: ChainOptions) -> Self:
         wanted = {KEYS.get(key, key): value for key, value in options.items()}
         if fork := {key: wanted.pop(key) for key in ("network", "block") if key in wanted}:
             wanted["fork"] = fork
@@ -105,11 +105,11 @@ class PralineProvider(_OnChain, JSONBaseProvider):
     def make_batch_request(self, requests: list[tuple[RPCEndpoint, Any]]) -> list[RPCResponse]:
         return [self._request(*request) for request in requests]
 
-    def branch(self, *, chains: bool | Sequence[str] = False) -> "Self":
+    def branch(self, *, chains: bool | Sequence[str] = False) -> Self:
         """Returns a provider for a copy of this chain, in the same node. `chains` also copies those, or all."""
         return self._on(self._chain.branch(chains))
 
-    def create_chain(self, name: str, **options: "Unpack[ChainOptions]") -> "Self":
+    def create_chain(self, name: str, **options: Unpack[ChainOptions]) -> Self:
         """Creates a named chain, and returns its provider. The same call again gives the same chain."""
         return self._create_chain(name, options)
 
@@ -133,7 +133,7 @@ class PralineProvider(_OnChain, JSONBaseProvider):
         """Stops the node, or deletes the branch."""
         self._close()
 
-    def __enter__(self) -> "Self":
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -149,11 +149,11 @@ class AsyncPralineProvider(_OnChain, AsyncJSONBaseProvider):
     async def make_batch_request(self, requests: list[tuple[RPCEndpoint, Any]]) -> list[RPCResponse]:
         return [await self.make_request(*request) for request in requests]
 
-    async def branch(self, *, chains: bool | Sequence[str] = False) -> "Self":
+    async def branch(self, *, chains: bool | Sequence[str] = False) -> Self:
         """Returns a provider for a copy of this chain, in the same node. `chains` also copies those, or all."""
         return self._on(await asyncio.to_thread(self._chain.branch, chains))
 
-    async def create_chain(self, name: str, **options: "Unpack[ChainOptions]") -> "Self":
+    async def create_chain(self, name: str, **options: Unpack[ChainOptions]) -> Self:
         """Creates a named chain, and returns its provider. The same call again gives the same chain."""
         return await asyncio.to_thread(self._create_chain, name, options)
 
@@ -177,7 +177,7 @@ class AsyncPralineProvider(_OnChain, AsyncJSONBaseProvider):
         """Stops the node, or deletes the branch."""
         await asyncio.to_thread(self._close)
 
-    async def __aenter__(self) -> "Self":
+    async def __aenter__(self) -> Self:
         return self
 
     async def __aexit__(self, *_: object) -> None:

@@ -28,7 +28,7 @@ class Stacks:
         self._batches: deque[tuple[Chain, Any]] = deque(maxlen=SHOWN_MAX)
         self._unexplained: dict[str, Chain] = {}
 
-    def notice(self, chain: "Chain", method: str, params: Any, response: dict[str, Any]) -> None:
+    def notice(self, chain: Chain, method: str, params: Any, response: dict[str, Any]) -> None:
         """Explains a failure at once, because the test may go on to change the chain."""
         result = response.get("result")
         if "error" in response and method in CALLS:
@@ -42,7 +42,7 @@ class Stacks:
         elif result and method == "eth_getTransactionReceipt":
             self.notice_receipt(chain, result)
 
-    def notice_receipt(self, chain: "Chain", receipt: dict[str, Any]) -> None:
+    def notice_receipt(self, chain: Chain, receipt: dict[str, Any]) -> None:
         sent = receipt["transactionHash"]
         if receipt.get("status") == "0x0" and self._unexplained.pop(sent, None):
             self._explain(f"transaction {sent}", chain, [sent], {})
@@ -56,7 +56,7 @@ class Stacks:
         hints = [self._hint] if self._hint else []
         return "\n\n".join([*self._caught, *self._texts, *hints])
 
-    def _explain(self, title: str, chain: "Chain", params: Any, error: dict[str, Any]) -> None:
+    def _explain(self, title: str, chain: Chain, params: Any, error: dict[str, Any]) -> None:
         # The test's own error matters more than one of its explanation.
         with suppress(PralineError, ConnectionError):
             trace = chain.call("debug_stackTrace", *[*params, None][:2], {"items": True, "caught": True})
@@ -73,7 +73,7 @@ class Stacks:
 current: Stacks | None = None
 
 
-def request(chain: "Chain", method: str, params: Any) -> dict[str, Any]:
+def request(chain: Chain, method: str, params: Any) -> dict[str, Any]:
     """Sends a request, and shows its response to the running test's collector."""
     response = chain.request(method, params)
     if current is not None:

@@ -2,16 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Instance, Pool, Server } from 'prool';
 import { against, rpc } from '../lib/nodes.mjs';
 import { foundry, freePorts, praline, start } from '../lib/serve.mjs';
 
-// prool 0.2 wants Node 22 for this one function.
-Promise.withResolvers ??= () => {
-  const parts = {};
-  parts.promise = new Promise((resolve, reject) => Object.assign(parts, { resolve, reject }));
-  return parts;
-};
-const { Instance, Pool, Server } = await import('prool');
 
 for (const nodes of against === 'anvil' ? [undefined] : [1, 3]) {
   test(`prool starts and stops ${nodes ? `${nodes} nodes` : 'anvil'}`, async () => {

@@ -8,7 +8,6 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { Interface, ZeroHash, getCreate2Address, keccak256 } from 'ethers';
-import { node22 } from '../node22.mjs';
 
 export const here = fileURLToPath(new URL('.', import.meta.url));
 
@@ -24,7 +23,7 @@ const forge = () => createRequire(import.meta.url).resolve(`@foundry-rs/forge-${
 export async function build(tool) {
   // npm's solc follows no import that leaves the project.
   if (tool === 'foundry') cpSync(join(here, '../node_modules/@openzeppelin/contracts'), join(here, 'lib/openzeppelin'), { recursive: true, filter: (path) => !path.endsWith('/build') });
-  const [program, ...args] = tool === 'foundry' ? [forge(), 'build'] : [node22(), '../node_modules/.bin/hardhat', 'compile', '--quiet'];
+  const [program, ...args] = tool === 'foundry' ? [forge(), 'build'] : [process.execPath, '../node_modules/.bin/hardhat', 'compile', '--quiet'];
   await promisify(execFile)(program, args, { cwd: here });
   return join(here, tool === 'foundry' ? 'out' : 'artifacts');
 }

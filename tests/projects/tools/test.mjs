@@ -1,6 +1,6 @@
 // Runs Truffle, Hardhat Ignition, Ponder, Brownie and viem's batches against Praline, each as its users do.
 //
-// Needs Node 22 and `npm ci` in this folder. BROWNIE_PYTHON: a Python with `requirements.txt`; without it Brownie is skipped.
+// Needs `npm ci` in this folder. BROWNIE_PYTHON: a Python with `requirements.txt`; without it Brownie is skipped.
 
 import assert from 'node:assert/strict';
 import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';

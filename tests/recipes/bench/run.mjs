@@ -10,17 +10,11 @@ import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Instance, Server } from 'prool';
 import { rpc } from '../../clients/lib/nodes.mjs';
 import { foundry, freePorts, praline, root, start } from '../../clients/lib/serve.mjs';
 import { fixture, network } from './chains.mjs';
 
-// prool 0.2 wants Node 22 for this one function.
-Promise.withResolvers ??= () => {
-  const made = {};
-  made.promise = new Promise((resolve, reject) => Object.assign(made, { resolve, reject }));
-  return made;
-};
-const { Instance, Server } = await import('prool');
 
 const WORKERS = 8;
 const rounds = Number(process.argv[2] ?? 3);

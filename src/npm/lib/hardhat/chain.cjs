@@ -44,7 +44,7 @@ class HardhatChain extends EventEmitter {
   #name;
   #network;
   #project;
-  /** @type {(Place & {quiet: Place['provider'], printer: ConsolePrinter}) | undefined} */
+  /** @type {(Place & {quiet: Place['provider'], printer: InstanceType<typeof ConsolePrinter>}) | undefined} */
   #place;
   #isServed = false;
   /** @type {Promise<unknown>} */
@@ -119,7 +119,7 @@ class HardhatChain extends EventEmitter {
       result = await provider.request({ method, params });
     } catch (refusal) {
       const error = await hardhatError(this.#call, method, params, /** @type {any} */ (refusal));
-      test?.note(this.#call, request, { hash: /** @type {SolidityError} */ (error).transactionHash, hasFailed: true });
+      test?.note(this.#call, request, { hash: /** @type {InstanceType<typeof SolidityError>} */ (error).transactionHash, hasFailed: true });
       if (!(error instanceof SolidityError)) throw error;
       await printer.after(method, params, { hash: error.transactionHash, hasFailed: true });
       if (method === 'eth_call' && !this.#network.throwOnCallFailures) return error.data;

@@ -28,7 +28,7 @@ const OWNER = 'PRALINE_HARDHAT_OWNER';
  * @property {string} root the project's directory
  * @property {string} [block] the block of a fork
  *
- * @typedef {{name: string, address: string, block?: string, process: NodeProcess, provider: Provider}} Node
+ * @typedef {{name: string, address: string, block?: string, process: InstanceType<typeof NodeProcess>, provider: InstanceType<typeof Provider>}} Node
  * @typedef {{nodes: Map<string, Promise<Node>>, flags: string[]}} Group nodes by their order, and the flags that they share
  */
 
@@ -42,7 +42,7 @@ const logged = new Set();
 
 /**
  * Returns a provider of a node or a branch that runs. A node prints no request of its own origin.
- * @type {(address: string, isQuiet?: boolean) => Provider}
+ * @type {(address: string, isQuiet?: boolean) => InstanceType<typeof Provider>}
  */
 function providerAt(address, isQuiet = false) {
   const origin = isQuiet ? new URL(`http://${address}`).origin : '';

@@ -60,7 +60,7 @@ def _blob_encodings(raw: bytes) -> tuple[bytes, bytes]:
     match rlp.decode(raw[1:]):
         case [list(fields), _version, blobs, commitments, _cell_proofs]:
             # eth-account 0.14 signs with Osaka's proofs, which eth-tester accepts under older rules.
-            proofs = list(map(_blob_prover(), blobs, commitments))
+            proofs = list(map(_blob_prover(), blobs, commitments, strict=False))
             return BLOB_TYPE + rlp.encode(fields), BLOB_TYPE + rlp.encode([fields, blobs, commitments, proofs])
         case [list(fields), *_]:
             return BLOB_TYPE + rlp.encode(fields), raw

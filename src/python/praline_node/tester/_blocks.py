@@ -115,7 +115,7 @@ class NodeChain(PartOfPyEvm):
         return Vm(self._state(at_header, hex(at_header.block_number)))
 
     @property
-    def chaindb(self) -> "NodeChain":
+    def chaindb(self) -> NodeChain:
         """A block asks this object for its receipts."""
         return self
 
