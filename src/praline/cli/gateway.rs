@@ -17,6 +17,9 @@ pub(super) fn run(flags: &GatewayFlags, printer: &Printer) -> Result<(), CliErro
     // Passing a message between threads would take longer than forwarding it.
     start::block_on_threads(Some(1), async {
         let signals = Signals::catch(flags.embedding.exit_with_stdin)?;
+        // A script may connect at once. Its connection then waits while the members are sought.
+        let wanted = SocketAddr::new(flags.host, flags.port);
+        let listener = TcpListener::bind(wanted).await;
         let mut urls = flags.urls.clone();
         if urls.is_empty() {
             urls = status::member_urls(&flags.config).await?;
@@ -33,7 +36,13 @@ pub(super) fn run(flags: &GatewayFlags, printer: &Printer) -> Result<(), CliErro
                 printer.json(&json!({ "event": "cluster", "message": line }));
             }
         };
-        let (listener, address) = listen(SocketAddr::new(flags.host, flags.port), &members).await?;
+        let refuse = |problem: &dyn std::fmt::Display| cannot_listen("--port", wanted, problem);
+        let origin = format!("http://{wanted}");
+        if members.iter().any(|member| member.origin == origin) {
+            return Err(refuse(&"that is the address of a member"));
+        }
+        let listener = listener.map_err(|error| refuse(&error))?;
+        let address = listener.local_addr().map_err(|error| refuse(&error))?;
         printer.text(format!("A gateway to {}", urls.join(", ")));
         crate::node::memory::start_measuring(0);
         Gateway::start(members, Box::new(report))
@@ -121,25 +130,6 @@ fn cannot_listen(
             "the gateway cannot listen on {address}: {problem}; stop the program that uses it, or choose another port"
         ),
     }
-}
-
-async fn listen(
-    address: SocketAddr,
-    members: &[GatewayMember],
-) -> Result<(TcpListener, SocketAddr), CliError> {
-    let refuse = |problem: &dyn std::fmt::Display| cannot_listen("--port", address, problem);
-    if members
-        .iter()
-        .any(|member| member.origin == format!("http://{address}"))
-    {
-        return Err(refuse(&"that is the address of a member"));
-    }
-
-    let listener = TcpListener::bind(address)
-        .await
-        .map_err(|error| refuse(&error))?;
-    let bound = listener.local_addr().map_err(|error| refuse(&error))?;
-    Ok((listener, bound))
 }
 
 /// Refuses a URL with credentials or a path, because every client would get a token in it.
