@@ -307,6 +307,8 @@ fn the_listed_values_are_the_defaults() {
         let mut config = Config::parse(text, None, &Settings::default()).unwrap();
         // A fork warns of these keys even where they have their defaults.
         config.fork.options.choices.unapplied = None;
+        // The defaults of these limits are the cluster's, so a config does not have them.
+        config.chains = crate::config::chains::ChainsConfig::default();
         format!("{config:?}")
     };
     let defaults = effective("");

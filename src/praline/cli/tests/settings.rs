@@ -96,7 +96,7 @@ fn applied_by_forks(config: &Config) -> String {
     (dev.clock_from_genesis, dev.create2_deployer) = (false, true);
     let pool = (spec.order, spec.min_gas_price, spec.auto_impersonate);
     let local = (spec.mining, pool, &spec.limits, dev, spec.genesis.coinbase);
-    let habits = (spec.local.shares_seconds, spec.local.habits);
+    let habits = (config.local.shares_seconds, config.local.habits);
     format!("{choices:?} {local:?} {habits:?}")
 }
 

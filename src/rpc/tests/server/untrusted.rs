@@ -472,6 +472,10 @@ async fn a_page_with_a_rebound_name_reads_neither_metrics_nor_blobs() {
 #[tokio::test(flavor = "multi_thread")]
 async fn by_default_links_probes_and_metrics_work_at_any_name_while_pages_there_are_foreign() {
     let servers = Servers::configured(|config, _| config.hosts.own.push("box".to_owned())).await;
+    let probe = "GET /readyz HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n";
+    while servers.http(1, probe).await.0 == 503 {
+        tokio::task::yield_now().await;
+    }
     let browser = "user-agent: Mozilla/5.0\r\naccept: text/html\r\n";
     for (route, host, lines, expected) in [
         ("GET /", "chain.lan", "sec-fetch-site: cross-site\r\n", 200),
