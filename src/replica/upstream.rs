@@ -26,7 +26,7 @@ pub use worth::Worth;
 pub enum UpstreamError {
     /// No member has a URL.
     #[error(
-        "no member of this cluster has a URL of the live network; set one with `--fork-url` or `anvil_setRpcUrl`, or for a named chain with `--networks`; with `--fork-offline`, only the values in the facts file can be read"
+        "no member of this cluster has a URL of the live network; set one with `--fork-url` or `anvil_setRpcUrl`, or for a named chain with `--networks`; with `--fork-offline`, only the values in the dump or the facts file can be read"
     )]
     NoUrl,
     /// The upstream node did not respond, or its response is not valid.

@@ -353,6 +353,14 @@ impl Config {
         }
     }
 
+    /// Names what has chosen the settings, for a message about one of them.
+    pub(crate) fn asker(&self) -> String {
+        match self.file {
+            Some(_) => self.name(),
+            None => "this command".to_owned(),
+        }
+    }
+
     fn file_or_builtin(&self) -> bool {
         !self
             .members

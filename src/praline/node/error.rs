@@ -221,17 +221,21 @@ pub(crate) enum NodeError {
     DumpNeedsProvider(u64),
     /// The config describes a stored named chain differently.
     #[error(
-        "the chain `{name}` was created with another {what} than {config} names. To continue that \
-         chain, name it as before. To start over, start without it, and run `praline chain delete \
-         {name}`"
+        "the chain `{name}` was made with {what} {made}, and {config} asks for {asked}. To \
+         continue that chain, use the earlier value. To start over, start without that chain, run \
+         `praline chain delete {name}`, and start again"
     )]
     OtherNamedChain {
         /// The chain's name.
         name: String,
         /// The config's name.
         config: String,
-        /// "network", …
+        /// "the network", …
         what: &'static str,
+        /// The chain's value.
+        made: String,
+        /// The config's value.
+        asked: String,
     },
     /// The next start would lack something that the user expects `--state` to keep.
     #[error(

@@ -113,6 +113,8 @@ pub struct ChainSummary {
     pub chain_id: u64,
     /// The block of its network, if it is a fork.
     pub fork_block: Option<u64>,
+    /// The chain id of that network.
+    pub fork_chain_id: Option<u64>,
     /// Its newest block.
     pub head: u64,
     /// Its stored size.
@@ -344,10 +346,12 @@ impl Chains {
         let read = || {
             if let Some(open) = &open {
                 let chain = open.shared.head();
-                let fork_block = chain.fork().map(|fork| fork.point().number);
+                let fork = chain
+                    .fork()
+                    .map(|fork| (fork.point().number, fork.base.network_chain_id()));
                 return Ok((
                     chain.settings().chain_id,
-                    fork_block,
+                    fork,
                     chain.head().header.number,
                     open.bytes(),
                 ));
@@ -358,17 +362,19 @@ impl Chains {
             };
             let (stored, _) = WireStored::decode(&stored)
                 .map_err(|error| StartError::Malformed(error.to_string()))?;
-            let (summary, chain_id) = CheckpointSummary::with_chain_id(&stored.chain)?;
+            let summary = CheckpointSummary::read(&stored.chain)?;
             Ok((
-                chain_id,
-                summary.fork_number,
+                summary.chain_id,
+                summary.fork_number.zip(summary.fork_chain_id),
                 summary.head.header.number,
                 store.bytes(),
             ))
         };
-        let (chain_id, fork_block, head, bytes) =
+        let (chain_id, fork, head, bytes) =
             read().map_err(|error| ChainError::Damaged(name.to_owned(), error))?;
+        let (fork_block, fork_chain_id) = fork.unzip();
         Ok(ChainSummary {
+            fork_chain_id,
             listing,
             chain_id,
             fork_block,
@@ -393,7 +399,7 @@ impl Chains {
         self.main.read().await?;
         if self.settings().configured.contains_key(name) {
             return Err(ChainError::Refused(format!(
-                "the chain `{name}` is in the config; remove it from each member's config, restart those members, and delete it then"
+                "the chain `{name}` is in the config or in `--chains`; remove it there at each member, restart those members, and delete it then"
             )));
         }
         let Ok((number, _)) = self.find(name) else {

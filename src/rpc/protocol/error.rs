@@ -442,7 +442,9 @@ impl RpcError {
         match self.may_happen().filter(|_| self.code() == LIMIT_EXCEEDED) {
             Some(true) => self.reworded(
                 LIMIT_EXCEEDED,
-                format!("{reason}; the write may still happen"),
+                format!(
+                    "{reason}; the write may still happen, so check the chain before you repeat it"
+                ),
             ),
             Some(false) => self.reworded(LIMIT_EXCEEDED, reason),
             None => self,

@@ -43,7 +43,10 @@ async fn flags_for_another_fork_stop_the_start_and_leave_the_chain() {
         (&[&other_url], "the forked network 777"),
         (&["--fork-chain-id=1"], "the forked network 777"),
         (&[&url, "--chain-id=31337"], "chain id 777"),
-        (&[&networks, "--chains=net@3"], "another block"),
+        (
+            &[&networks, "--chains=net@3"],
+            "the fork block 2, and this command asks for 3",
+        ),
     ] {
         let message = refused_start(dir.path(), &[&[DATA], flags].concat()).await;
         for part in [reason, "To continue that chain", "To start over"] {
@@ -149,4 +152,19 @@ async fn a_forks_dump_never_shows_zero_for_a_value_that_it_lacks() {
         .unwrap_err();
     assert!(error.to_string().contains("--fork-offline"), "{error}");
     node.ask("evm_mine", json!([])).await;
+}
+
+#[tokio::test]
+async fn the_switch_for_chain_ids_stops_a_start_that_has_a_named_fork_without_it() {
+    let dir = tempfile::tempdir().unwrap();
+    let network = Network::start(dir.path(), &[]).await;
+    let networks = format!("--networks=net={}", network.url);
+    let first = [DATA, &networks, "--chains=net"];
+    use_chain(dir.path(), &first).await;
+
+    let switched = [&first[..], &["--fork-keep-chain-id"]].concat();
+    let message = refused_start(dir.path(), &switched).await;
+    let expected = "`net` was made with chain id 31337777, and this command asks for 777";
+    assert!(message.contains(expected), "{message}");
+    use_chain(dir.path(), &first).await;
 }

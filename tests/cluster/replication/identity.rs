@@ -459,7 +459,7 @@ async fn settings_that_define_the_chain_are_compared() {
     for (flags, message) in [
         (
             ["--chain-id", "1337"],
-            "with chain id 31337, and the generated cluster asks for 1337",
+            "with chain id 31337, and this command asks for 1337",
         ),
         (["--hardfork", "cancun"], "asks for cancun"),
     ] {

@@ -73,7 +73,7 @@ async fn one_process_keeps_its_identity_through_restarts_and_restores() {
     )
     .await;
     assert!(
-        restored.stderr.contains("later revocation: gone"),
+        restored.stderr.contains("revoked them since: gone"),
         "{restored:?}"
     );
     for flags in [

@@ -241,24 +241,24 @@ pub struct CheckpointSummary {
     pub version: u64,
     /// The number of the upstream network's block from which the chain forks, if it does.
     pub fork_number: Option<u64>,
+    /// The chain id of that network.
+    pub fork_chain_id: Option<u64>,
+    /// The chain id in force.
+    pub chain_id: u64,
 }
 
 impl CheckpointSummary {
     /// Decodes the summary of a checkpoint.
     pub fn read(checkpoint: &[u8]) -> Result<Self, CheckpointError> {
-        Ok(Self::with_chain_id(checkpoint)?.0)
-    }
-
-    /// Decodes the summary and the chain id.
-    pub fn with_chain_id(checkpoint: &[u8]) -> Result<(Self, u64), CheckpointError> {
         let (wire, fork) = decode(checkpoint)?;
-        let summary = Self {
+        Ok(Self {
+            chain_id: wire.settings.chain_id,
             genesis: wire.genesis,
             head: (*head(&wire.head, fork.as_deref())?).clone(),
             version: wire.version,
-            fork_number: fork.map(|base| base.header.number),
-        };
-        Ok((summary, wire.settings.chain_id))
+            fork_number: fork.as_ref().map(|base| base.header.number),
+            fork_chain_id: fork.map(|base| base.network_chain_id()),
+        })
     }
 }
 

@@ -385,7 +385,7 @@ fn warn_of_tokens(chain: &Chain, printer: &Printer) {
     let names: Vec<&str> = chain.tokens().iter().map(|token| &*token.name).collect();
     if !names.is_empty() {
         printer.warning(&format!(
-            "the backup's tokens are suspended, because it knows of no later revocation: {}. Once \
+            "the backup's tokens are suspended, because you may have revoked them since: {}. Once \
              the chain runs with `--anonymous`, resume each one with `praline token resume NAME`",
             names.join(", ")
         ));

@@ -1,6 +1,6 @@
 //! Gives the members their settings for named chains, and creates the chains of the config that the cluster lacks.
 
-use super::lost_by_state;
+use super::{lost_by_state, settings::Difference};
 use crate::{
     config::Config,
     node::{
@@ -78,14 +78,17 @@ pub(super) fn check_stored(
     let (true, Some(chains)) = (is_recorded, replica.chains()) else {
         return Ok(());
     };
-    for (name, asked) in &config.chains.configured {
+    for (name, configured) in &config.chains.configured {
         if let Ok(stored) = chains.summary(name)
-            && let Some(what) = difference(&asked.recipe, &stored)
+            && let Some(Difference { what, made, asked }) =
+                difference(&configured.recipe, &stored, config)
         {
             return Err(NodeError::OtherNamedChain {
                 name: name.clone(),
-                config: config.name(),
+                config: config.asker(),
                 what,
+                made,
+                asked,
             });
         }
     }
@@ -93,17 +96,44 @@ pub(super) fn check_stored(
 }
 
 /// Names a value of a recipe that a chain has neither now nor had at its creation.
-fn difference(asked: &Recipe, stored: &ChainSummary) -> Option<&'static str> {
-    let made = &stored.listing.recipe;
-    if asked.network != made.network {
-        Some("network")
-    } else if ![None, made.block, stored.fork_block].contains(&asked.block) {
-        Some("block")
-    } else if ![None, made.chain_id, Some(stored.chain_id)].contains(&asked.chain_id) {
-        Some("chain id")
-    } else {
-        None
+fn difference(asked: &Recipe, stored: &ChainSummary, config: &Config) -> Option<Difference> {
+    fn text(value: Option<impl ToString>) -> String {
+        value.map_or_else(|| "none".to_owned(), |value| value.to_string())
     }
+    let made = &stored.listing.recipe;
+    let chain_id = asked.chain_id.or_else(|| switched_chain_id(stored, config));
+    let (what, made, asked) = if asked.network != made.network {
+        (
+            "the network",
+            text(made.network.as_ref()),
+            text(asked.network.as_ref()),
+        )
+    } else if ![None, made.block, stored.fork_block].contains(&asked.block) {
+        (
+            "the fork block",
+            text(made.block.or(stored.fork_block)),
+            text(asked.block),
+        )
+    } else if ![None, made.chain_id, Some(stored.chain_id)].contains(&chain_id) {
+        ("chain id", stored.chain_id.to_string(), text(chain_id))
+    } else {
+        return None;
+    };
+    Some(Difference { what, made, asked })
+}
+
+/// Returns the network's id if `--fork-keep-chain-id` asks for it, and the fork has the id that it
+/// gets without that flag.
+fn switched_chain_id(stored: &ChainSummary, config: &Config) -> Option<u64> {
+    let is_asked =
+        config.is_written("fork", "keep_chain_id") && config.fork.options.choices.keeps_chain_id;
+    let recipe = &stored.listing.recipe;
+    if !is_asked || recipe.network.is_none() || recipe.chain_id.is_some() {
+        return None;
+    }
+    let own = config.chain.chain_id.to_string();
+    let network = stored.fork_chain_id?;
+    (stored.chain_id.to_string() == format!("{own}{network}")).then_some(network)
 }
 
 /// Keeps the chains of version 0.4.0 from expiring by its default.

@@ -143,7 +143,7 @@ impl<'a> ForkFlags<'a> {
         };
         NodeError::OtherChain {
             path: survey.path.clone(),
-            config: self.config.name(),
+            config: self.config.asker(),
             what,
             made,
             asked,

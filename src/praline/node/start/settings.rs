@@ -134,7 +134,7 @@ pub(in crate::node) fn resume(
     if let Some(Difference { what, made, asked }) = difference(&spec, &asked) {
         return Err(NodeError::OtherChain {
             path: first.source.to_owned(),
-            config: config.name(),
+            config: config.asker(),
             what,
             made,
             asked,
