@@ -1,7 +1,7 @@
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.web3j.codegen.SolidityFunctionWrapperGenerator;
+import tools.jackson.databind.ObjectMapper;
 
 /**
  * Generates web3j's wrappers in the directory {@code contracts}. The input is the output of
@@ -13,7 +13,7 @@ final class Wrappers {
       String abi = entry.getKey() + ".abi";
       String code = entry.getKey() + ".bin";
       Files.writeString(Path.of(abi), entry.getValue().get("abi").toString());
-      Files.writeString(Path.of(code), entry.getValue().get("bytecode").asText());
+      Files.writeString(Path.of(code), entry.getValue().get("bytecode").asString());
       SolidityFunctionWrapperGenerator.main(
           new String[] {"-a", abi, "-b", code, "-o", ".", "-p", "contracts"});
     }
