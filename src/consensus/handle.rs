@@ -230,6 +230,7 @@ impl<RT: AsyncRuntime> Consensus<RT> {
         (needed > 0 && !membership.voters.is_empty()).then(|| Waiting::Majority {
             missing: membership.names(down),
             needed,
+            has_had_leader: self.silence.has_ended() || self.quorum.age().is_some(),
         })
     }
 

@@ -54,6 +54,11 @@ impl<RT: AsyncRuntime> Silence<RT> {
         self.0.lock().last.1.elapsed()
     }
 
+    /// Returns whether any leader has sent a message since the start.
+    pub(crate) fn has_ended(&self) -> bool {
+        self.0.lock().last.0.is_some()
+    }
+
     /// Returns the longest recent gap.
     pub(crate) fn longest(&self) -> Duration {
         let mut intervals = self.0.lock();

@@ -26,6 +26,8 @@ pub enum Waiting {
         missing: Vec<String>,
         /// How many of them are needed.
         needed: usize,
+        /// Whether the member has had a leader since its start, and so knows today's members.
+        has_had_leader: bool,
     },
     /// Some members run a version that can only be upgraded with a full stop.
     Upgrade {
@@ -64,12 +66,21 @@ impl fmt::Display for Waiting {
                  another address now, write a new config for this node with `praline member config`",
                 some(missing, *needed)
             ),
-            Self::Majority { missing, needed } => write!(
-                f,
-                "waiting for {}: a majority of the members must run. If others were added while this node was off, \
-                 write a new config for it with `praline member config`",
-                some(missing, *needed)
-            ),
+            Self::Majority {
+                missing,
+                needed,
+                has_had_leader,
+            } => {
+                let names = some(missing, *needed);
+                write!(f, "waiting for {names}: a majority of the members must run")?;
+                if !has_had_leader {
+                    f.write_str(
+                        ". If others were added while this node was off, write a new config for \
+                         it with `praline member config`",
+                    )?;
+                }
+                Ok(())
+            }
             Self::Upgrade { outdated } => write!(
                 f,
                 "{} {} Praline 0.6.0 or earlier: stop all members, replace the binary, and start \

@@ -25,9 +25,14 @@ fn the_message_names_the_missing_members_and_the_remedy() {
     let text = empty.to_string();
     assert!(text.contains("the log of node3: "), "{text}");
     assert!(text.contains("praline restore"), "{text}");
-    let majority = Waiting::Majority {
-        missing: names(&["node2"]),
-        needed: 1,
-    };
-    assert!(majority.to_string().contains("waiting for node2: "));
+    for has_had_leader in [false, true] {
+        let majority = Waiting::Majority {
+            missing: names(&["node2"]),
+            needed: 1,
+            has_had_leader,
+        };
+        let text = majority.to_string();
+        assert!(text.contains("waiting for node2: "), "{text}");
+        assert_eq!(text.contains("member config"), !has_had_leader, "{text}");
+    }
 }
