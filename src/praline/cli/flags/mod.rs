@@ -9,6 +9,7 @@
 mod chain;
 pub(super) mod endpoints;
 pub(super) mod env_file;
+mod groups;
 mod member;
 mod proof;
 mod settings;
@@ -297,8 +298,13 @@ pub(super) fn command_for(words: &[OsString]) -> clap::Command {
     let is_command = words
         .get(1)
         .is_some_and(|word| !word.to_string_lossy().starts_with('-'));
-    if is_command || !words.iter().any(|word| word == "-h") {
-        return command();
+    let has = |flag: &str| !is_command && words.iter().any(|word| word == flag);
+    if !has("-h") {
+        return if has("--help") {
+            groups::with_grouped_help(command())
+        } else {
+            command()
+        };
     }
     let command = command().after_help(COMMON_EXAMPLES);
     let command = command.mut_subcommands(|command| {
