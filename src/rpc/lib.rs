@@ -50,7 +50,7 @@ pub use context::{
 };
 pub use endpoint::{
     chaos,
-    embedded::{EmbeddedRpc, Notifications},
+    embedded::{EmbeddedConfig, EmbeddedRpc, Notifications},
 };
 #[cfg(any(test, feature = "fuzzing"))]
 pub use fuzz::{body as fuzz_body, dump as fuzz_dump, execution as fuzz_execution};

@@ -25,7 +25,7 @@ use praline_replica::{
     faults::{Control, Faults, FaultyTransport},
     follow_members,
 };
-use praline_rpc::{EmbeddedRpc, Limits};
+use praline_rpc::{EmbeddedConfig, EmbeddedRpc};
 use praline_types::{Member, MemberId};
 use serde::Deserialize;
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
@@ -57,6 +57,8 @@ pub(crate) struct TabConfig {
     election_timeout_min_ms: u64,
     election_timeout_max_ms: u64,
     write_timeout_ms: u64,
+    /// Whether cheats are allowed.
+    cheats: bool,
     /// Whether fault injection is enabled.
     allow_faults: bool,
     snapshot_interval_entries: u64,
@@ -166,9 +168,11 @@ impl TabMember {
         let rpc = EmbeddedRpc::new(
             Arc::new(running.replica),
             events,
-            Limits::default(),
             Arc::new(Browser),
-            faults,
+            EmbeddedConfig {
+                cheats: config.cheats,
+                faults,
+            },
         );
         Ok(Self {
             circuits,

@@ -168,6 +168,7 @@ fn cluster_configs(run: &RunBrowser, relay: SocketAddr) -> Result<ClusterConfigs
         "electionTimeoutMaxMs": config.timing.election_timeout_max_ms,
         "writeTimeoutMs": config.timing.write_timeout_ms,
         "snapshotIntervalEntries": config.storage.snapshot_interval_entries,
+        "cheats": config.server.cheats,
         "allowFaults": config.server.allow_faults,
         "relay": format!("ws://localhost:{}", relay.port()),
         "tabs": public_tabs,
@@ -236,6 +237,12 @@ pub(crate) async fn serve_tabs(
         "\nOpen each address in a tab of its own. The cluster starts with all tabs, and then goes on with a majority.\n\n{}\n",
         links.join("\n")
     ));
+    let ignored = config.ignored_by_tabs().join(", ");
+    if !ignored.is_empty() {
+        printer.warning(&format!(
+            "only native members follow these settings, and tabs do not: {ignored}"
+        ));
+    }
     let native = native_members(&config, printer).await;
     let native = native.into_iter().map(|member| {
         let run = MemberRun {

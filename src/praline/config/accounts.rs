@@ -13,7 +13,7 @@ use praline_chain::{
     accounts::{AccountError, DEFAULT_MNEMONIC, DEFAULT_PATH, DevAccount},
     spec::{ChainSpec, GenesisAccount},
 };
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 const DEFAULT_COUNT: u64 = 10;
 const DEFAULT_BALANCE_ETHER: u64 = 10_000;
@@ -50,6 +50,15 @@ pub(super) fn resolve(
 }
 
 impl Accounts {
+    /// Returns the addresses that are only funded.
+    pub(super) fn without_keys(&self) -> Vec<Address> {
+        let mut others: BTreeSet<Address> = self.alloc.keys().copied().collect();
+        for signer in &self.signers {
+            others.remove(&signer.address);
+        }
+        others.into_iter().collect()
+    }
+
     /// Returns the configured beneficiary of blocks, which may be one of these accounts.
     pub(super) fn coinbase(
         &self,

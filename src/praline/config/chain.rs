@@ -30,6 +30,8 @@ pub(super) struct Resolved {
     pub(super) genesis_source: Option<Arc<GenesisSource>>,
     /// The dev accounts whose keys are in the genesis file.
     pub(super) genesis_signers: Vec<DevAccount>,
+    /// The addresses without keys that the config funds.
+    pub(super) funded: Vec<Address>,
 }
 
 /// Checks all settings that the members share.
@@ -187,6 +189,7 @@ fn resolve_with(
     Ok(Resolved {
         genesis_source: None,
         genesis_signers: Vec::new(),
+        funded: accounts.without_keys(),
         spec,
         genesis_time,
         wallet: accounts.wallet.clone(),

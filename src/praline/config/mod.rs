@@ -48,7 +48,7 @@ pub(crate) use praline_rpc::ServerConfig;
 pub(crate) use process::{DisplayConfig, FilesConfig, ProcessConfig};
 pub(crate) use settings::Settings;
 
-use alloy::primitives::{B256, keccak256};
+use alloy::primitives::{Address, B256, keccak256};
 use chains::ChainsConfig;
 use praline_chain::{
     pruning::{HistoryOptions, Window},
@@ -191,6 +191,8 @@ pub(crate) struct Config {
     pub(crate) chains: ChainsConfig,
     /// The indexes of the dev accounts that `--lock` locks.
     pub(crate) locked_accounts: Vec<usize>,
+    /// The addresses without keys that `accounts.funded` and `[[account]]` name.
+    funded: Vec<Address>,
     /// The keys that are not meant for tests.
     pub(crate) own_keys: OwnKeys,
     /// The keys that the file and the flags set, without any default.

@@ -77,6 +77,23 @@ const OWNERS: &[(&str, Owner, &str)] = &[
     ("member", PRIVATE, "*"),
 ];
 
+/// Returns whether a key has its effect in a tab, or on the process that serves the tabs.
+fn tabs_follow(table: &str, name: &str) -> bool {
+    match (table, name) {
+        ("chain", "any_chain_id" | "geth_limits" | "lock_accounts")
+        | ("mining", "share_timestamps") => false,
+        ("cluster", _) => name.ends_with("_ms"),
+        ("server", "cheats" | "allow_faults")
+        | ("storage", "snapshot_interval_entries")
+        | (
+            "chain" | "mining" | "accounts" | "account" | "member" | "peers" | "display"
+            | "process",
+            _,
+        ) => true,
+        _ => false,
+    }
+}
+
 impl Owner {
     /// Returns the owner of a key. That of a list of tables has an empty name.
     pub(crate) fn of(table: &str, name: &str) -> Option<Self> {
@@ -125,6 +142,14 @@ impl Config {
         })
     }
 
+    /// Returns the keys that are set, but that only native members follow.
+    pub(crate) fn ignored_by_tabs(&self) -> Vec<String> {
+        self.written_keys()
+            .filter(|(table, name, ..)| !tabs_follow(table, name))
+            .map(|(table, name, ..)| format!("`{table}.{name}`"))
+            .collect()
+    }
+
     /// Returns what the config says about the cluster's settings.
     pub(crate) fn declaration(&self) -> Declaration {
         let logged = self
@@ -144,6 +169,13 @@ impl Config {
             !value.is_null() || (name == names::KEEP_BLOCKS && written.contains(name))
         });
         config.mentioned.extend(others);
+        let mut funded = spec::newly_funded(&self.rules(), &asked);
+        funded.retain(|(address, _)| self.funded.contains(address));
+        if !funded.is_empty() {
+            config
+                .mentioned
+                .insert(names::FUNDED.to_owned(), json!(funded));
+        }
         for (name, chain) in &self.chains.configured {
             config
                 .mentioned

@@ -93,6 +93,7 @@ pub(super) fn resolve(
         local,
         chains,
         locked_accounts,
+        funded: resolved.funded,
         own_keys,
         written: Arc::new(written),
         replaced_windows: Vec::new(),

@@ -127,14 +127,19 @@ impl InForce {
             before
                 .retain(|address| !(chain.has_lost_account(*address) && wanted.contains(address)));
         }
-        let funded = spec::account_changes(&before, &self.asked, &mut cheats);
+        let mut funded = spec::account_changes(&before, &self.asked, &mut cheats);
+        funded.extend(spec::newly_funded(
+            last.as_ref().unwrap_or(first),
+            &self.asked,
+        ));
+        let has_changes = !cheats.is_empty() || !funded.is_empty();
         let is_shuffled = || {
             let kept = wanted.iter().filter(|address| chain.has_account(**address));
             !kept
                 .zip(chain.accounts())
                 .all(|(wanted, listed)| *wanted == listed)
         };
-        (self.is_logged || replaces.is_some() || !cheats.is_empty() || is_shuffled()).then(|| {
+        (self.is_logged || replaces.is_some() || has_changes || is_shuffled()).then(|| {
             PolicyChange::Adopt {
                 settings: Arc::clone(settings),
                 replaces,

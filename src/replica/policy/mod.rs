@@ -123,8 +123,9 @@ impl ChainPolicy {
         own.unwrap_or(in_force.keep)
     }
 
-    /// Returns the cheats that follow a reset. A named chain keeps the id and the mining mode of its recipe.
-    pub(crate) fn after_reset(&self) -> Vec<Cheat> {
+    /// Returns the cheats that follow a reset. A named chain keeps the id and the interval of its
+    /// recipe. If that is the main chain's interval, it takes the main chain's automine, too.
+    pub(crate) fn after_reset(&self, chain: &Chain) -> Vec<Cheat> {
         let is_of_recipe = |cheat: &Cheat| {
             matches!(
                 cheat,
@@ -134,8 +135,16 @@ impl ChainPolicy {
                     | Cheat::SetMixedMining { .. }
             )
         };
-        let mut cheats = self.in_force().after_reset.clone();
-        cheats.retain(|cheat| self.name.is_none() || !is_of_recipe(cheat));
+        let in_force = self.in_force();
+        let mut cheats = in_force.after_reset.clone();
+        if self.name.is_some() {
+            cheats.retain(|cheat| !is_of_recipe(cheat));
+            let main = &in_force.asked.mining;
+            let interval_ms = chain.configured_spec().mining.interval_ms;
+            if main.automine && interval_ms > 0 && interval_ms == main.interval_ms {
+                cheats.push(Cheat::SetMixedMining { interval_ms });
+            }
+        }
         cheats
     }
 }

@@ -208,7 +208,8 @@ impl Router {
     /// Applies the cluster's settings, because a fork restores the first ones. The leader cannot do that
     /// as for a plain reset, because a balance needs facts.
     pub(crate) async fn write_after_reset(&self, steps: &mut Steps) -> Result<(), WriteError> {
-        for cheat in self.shared.policy.after_reset() {
+        let cheats = self.shared.policy.after_reset(&self.shared.head());
+        for cheat in cheats {
             // The fork has happened, so no error may say that nothing was changed.
             match self
                 .write_with_note(

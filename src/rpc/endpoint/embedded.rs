@@ -41,20 +41,26 @@ pub struct Notifications {
     informed: Arc<Vec<Subscription>>,
 }
 
+/// What the clients of an embedded member may do.
+#[derive(Debug)]
+pub struct EmbeddedConfig {
+    /// Whether cheats are allowed.
+    pub cheats: bool,
+    /// Fault injection, if the cluster allows it.
+    pub faults: Option<Arc<Control>>,
+}
+
 impl EmbeddedRpc {
-    /// Creates the methods for a member; `events` are the changes of its chain. `faults`: fault injection, if the
-    /// cluster allows it.
+    /// Creates the methods for a member; `events` are the changes of its chain.
     pub fn new(
         backend: Arc<dyn Backend>,
         events: Sender<ChainEvent>,
-        limits: Limits,
         host: Arc<dyn Host>,
-        faults: Option<Arc<Control>>,
+        config: EmbeddedConfig,
     ) -> Self {
-        let node = Node {
-            faults,
-            ..Node::new(limits, host)
-        };
+        let mut node = Node::new(Limits::default(), host);
+        node.policy.cheats = config.cheats;
+        node.faults = config.faults;
         let context = Context::new(node, backend, events.into(), ExecutionPrinter::default());
         let caller = Caller::local(&context);
         Self::of(Arc::new(Endpoint::new(Arc::new(context))), caller)
@@ -157,9 +163,11 @@ mod tests {
         let rpc = EmbeddedRpc::new(
             Arc::new(cluster.node(1).clone()),
             Sender::new(16),
-            Limits::default(),
             Arc::new(Tokio::default()),
-            None,
+            EmbeddedConfig {
+                cheats: true,
+                faults: None,
+            },
         );
         (cluster, rpc)
     }

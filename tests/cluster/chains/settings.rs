@@ -263,3 +263,74 @@ async fn configured_chains_leave_the_main_chain_to_one_members_fork() {
         .await;
     assert_eq!(cluster.nodes[1].balance(FUNDED).await, 123);
 }
+
+#[tokio::test]
+async fn addresses_that_a_config_gains_are_funded_once_and_after_each_reset() {
+    const LISTED: &str = "0x1212121212121212121212121212121212121212";
+    const NAMED: &str = "0x3434343434343434343434343434343434343434";
+    const ETHER: u128 = 1_000_000_000_000_000_000;
+    async fn balance(chain: &mut Connection, address: &str) -> u128 {
+        quantity(&chain.ask("eth_getBalance", json!([address])).await)
+    }
+
+    for nodes in [1, 3] {
+        let options = Options {
+            nodes,
+            ..Options::default()
+        };
+        let mut cluster = Cluster::planned(&options);
+        cluster.extend_config(STAGING);
+        let mut cluster = cluster.started().await;
+        until_a_chain_exists(&cluster.nodes[0]).await;
+        cluster.edit_config(|config| {
+            config.replace(
+                "count = 10",
+                &format!("count = 10\nfunded = \"{LISTED}:5\""),
+            )
+        });
+        cluster.extend_config(&format!(
+            "[[account]]\naddress = \"{NAMED}\"\nbalance_ether = 7"
+        ));
+        restart(&mut cluster, 0).await;
+        until_a_chain_exists(&cluster.nodes[0]).await;
+
+        for path in ["/", "/chain/staging"] {
+            let mut chain = at(cluster.nodes[usize::from(nodes) - 1].rpc, path).await;
+            assert!(eventually(async || balance(&mut chain, LISTED).await == 5 * ETHER).await);
+            assert_eq!(balance(&mut chain, NAMED).await, 7 * ETHER);
+            let accounts = chain.ask("eth_accounts", json!([])).await;
+            assert_eq!(accounts.as_array().unwrap().len(), 10);
+            chain.ask("anvil_setBalance", json!([LISTED, "0x0"])).await;
+        }
+
+        restart(&mut cluster, 0).await;
+        until_a_chain_exists(&cluster.nodes[0]).await;
+        let mut main = at(cluster.nodes[0].rpc, "/").await;
+        main.ask("anvil_mine", json!([])).await;
+        assert_eq!(balance(&mut main, LISTED).await, 0);
+        main.ask("anvil_reset", json!([])).await;
+        assert_eq!(balance(&mut main, LISTED).await, 5 * ETHER);
+    }
+}
+
+#[tokio::test]
+async fn a_chain_with_the_main_chains_interval_has_its_automine_too() {
+    let cluster = Cluster::planned(&Options {
+        storage: "[mining]\ninterval_ms = 86400000\nautomine = true",
+        ..Options::default()
+    });
+    cluster.extend_config("[chains.same]\n[chains.slow]\nmining.interval_ms = 3600000");
+    let cluster = cluster.started().await;
+    let mut main = at(cluster.nodes[0].rpc, "/").await;
+    assert!(eventually(async || main.ask("chain_list", json!([])).await[1].is_object()).await);
+
+    for (path, mined) in [("/chain/same", 1), ("/chain/slow", 0)] {
+        let mut chain = at(cluster.nodes[0].rpc, path).await;
+        for _ in 0..2 {
+            let transfer = json!([{"from": DEV[0], "to": FUNDED}]);
+            chain.ask("eth_sendTransaction", transfer).await;
+            assert_eq!(height(&mut chain).await, mined, "{path}");
+            chain.ask("anvil_reset", json!([])).await;
+        }
+    }
+}

@@ -80,7 +80,7 @@ impl Reset {
     }
 
     fn first_entry(&mut self, leader: &mut Leader<'_>) -> Result<Proposal, Refusal> {
-        let mut cheats = VecDeque::from(leader.node.shared.policy.after_reset());
+        let mut cheats = VecDeque::from(leader.node.shared.policy.after_reset(leader.chain));
         let spec = leader.chain.configured_spec();
         if spec.dev.clock_from_genesis {
             cheats.push_back(Cheat::SetTime {

@@ -1,6 +1,6 @@
 //! A fork of a slow network, in virtual time. Each slot of the network holds the hash of its key.
 
-use crate::{EmbeddedRpc, Host, Limits};
+use crate::{EmbeddedConfig, EmbeddedRpc, Host};
 use alloy::{
     consensus::Header,
     primitives::{Address, B256, Bytes, U256, keccak256},
@@ -227,9 +227,11 @@ impl World {
             EmbeddedRpc::new(
                 Arc::new(backend),
                 broadcast::channel(1).0,
-                Limits::default(),
                 host.clone(),
-                None,
+                EmbeddedConfig {
+                    cheats: true,
+                    faults: None,
+                },
             )
         });
         Self {

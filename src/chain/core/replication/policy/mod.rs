@@ -30,6 +30,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub mod names {
     /// The dev accounts with their initial balances.
     pub const ACCOUNTS: &str = "accounts";
+    /// The addresses without keys that a config funds, but the first block has not.
+    pub const FUNDED: &str = "accounts.funded";
     /// `mining.automine` and `mining.interval_ms`, which depend on each other.
     pub const MINING_MODE: &str = "mining.mode";
     /// The window of kept blocks as text, or `null` to keep all.

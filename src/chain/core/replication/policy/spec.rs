@@ -2,7 +2,7 @@
 
 use super::{
     Keys, Values,
-    names::{ACCOUNTS, MINING_MODE},
+    names::{ACCOUNTS, FUNDED, MINING_MODE},
 };
 use crate::{
     accounts::DevAccount,
@@ -59,7 +59,7 @@ fn set<T: DeserializeOwned>(field: &mut T, value: Option<&Value>) {
 
 /// Returns whether a setting is a part of the chain spec.
 pub fn has_setting(name: &str) -> bool {
-    [ACCOUNTS, MINING_MODE, SHARES_SECONDS].contains(&name) || FIELDS.contains(&name)
+    [ACCOUNTS, FUNDED, MINING_MODE, SHARES_SECONDS].contains(&name) || FIELDS.contains(&name)
 }
 
 /// Returns the settings of a spec, without private keys.
@@ -94,12 +94,15 @@ pub fn with_values(first: &ChainSpec, values: &Values, keys: &Keys) -> ChainSpec
     }
     if let Some(accounts) = values.get(ACCOUNTS) {
         spec.accounts.clear();
-        for (address, balance) in listed_accounts(accounts) {
+        for (address, _) in listed_accounts(accounts) {
             let key = keys.get(&address).copied().unwrap_or_default();
             spec.accounts.push(DevAccount { address, key });
-            if let Some(balance) = balance {
-                spec.genesis.alloc.entry(address).or_default().balance = balance;
-            }
+        }
+    }
+    let lists = [FUNDED, ACCOUNTS].map(|name| values.get(name));
+    for (address, balance) in lists.into_iter().flatten().flat_map(listed_accounts) {
+        if let Some(balance) = balance {
+            spec.genesis.alloc.entry(address).or_default().balance = balance;
         }
     }
     spec
@@ -131,7 +134,8 @@ pub fn follow_building(spec: &mut ChainSpec, asked: &ChainSpec) {
 /// Returns the cheats that follow a reset, which restores the chain's first settings.
 pub fn after_reset(first: &ChainSpec, asked: &ChainSpec) -> Vec<Cheat> {
     let mut cheats = setting_changes(first, asked);
-    for (address, balance) in account_changes(&addresses(first), asked, &mut cheats) {
+    let accounts = account_changes(&addresses(first), asked, &mut cheats);
+    for (address, balance) in accounts.into_iter().chain(newly_funded(first, asked)) {
         if !first.genesis.alloc.contains_key(&address) {
             cheats.push(Cheat::SetBalance { address, balance });
         }
@@ -255,4 +259,14 @@ pub fn account_changes(
         funded.extend(account.map(|account| (address, account.balance)));
     }
     funded
+}
+
+/// Returns the addresses without keys that only `asked` funds, with their balances.
+pub fn newly_funded(last: &ChainSpec, asked: &ChainSpec) -> Vec<(Address, U256)> {
+    let with_keys: BTreeSet<Address> = addresses(asked).into_iter().collect();
+    (asked.genesis.alloc.iter())
+        .filter(|(address, _)| !last.genesis.alloc.contains_key(*address))
+        .filter(|(address, _)| !with_keys.contains(*address))
+        .map(|(address, account)| (*address, account.balance))
+        .collect()
 }

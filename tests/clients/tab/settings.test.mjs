@@ -1,0 +1,34 @@
+/** A setting of the config holds in the tabs, or the server names it. */
+
+import assert from 'node:assert/strict';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import { root } from '../lib/serve.mjs';
+import { TabCluster, rpc } from './cluster.mjs';
+
+const folder = mkdtempSync(join(tmpdir(), 'praline-settings-'));
+let cluster;
+
+before(async () => {
+  const text = readFileSync(join(root, 'chain-config/browser.toml'), 'utf8');
+  const path = join(folder, 'tabs.toml');
+  writeFileSync(path, text.replace('[server]', '[server]\ncheats = false\nbatch_calls_max = 5'));
+  cluster = await TabCluster.start(['--config', path], { cwd: folder });
+});
+
+after(async () => {
+  await cluster?.stop();
+  rmSync(folder, { recursive: true, force: true });
+});
+
+test('tabs refuse cheats if the config forbids them', async () => {
+  const [tab] = await cluster.openAll();
+  await assert.rejects(rpc(tab, 'anvil_mine'), /cheats/);
+  assert.equal(await rpc(tab, 'eth_blockNumber'), '0x0');
+});
+
+test('the server names exactly the settings that tabs do not follow', async () => {
+  await cluster.server.until(/tabs do not: `server\.batch_calls_max`$/gm, 1);
+});
