@@ -6,7 +6,7 @@
 # The binaries are built with the current stable Rust, for its fixes. ci.yml tests the oldest one.
 #
 # npm and PyPI trust this workflow, so no token is kept. That trust is set up by hand: for the first two releases,
-# follow "Releasing" in docs/development.md.
+# follow docs/releasing.md.
 name: release
 on:
   push:
