@@ -76,7 +76,7 @@ test('a cluster forks a network by its name, and the fork moves with its changes
   const cluster = await api.cluster({ chains: ['base@1'], networks: { base: new URL(network.url) }, cluster: { writeTimeoutMs: 20_000 } });
   t.after(() => cluster.close());
   const [base, other] = await Promise.all([0, 2].map((index) => cluster.providers[index].chain('base')));
-  assert.deepEqual([await number(base, 'eth_chainId'), ...(await heads(base))], [8453, 1]);
+  assert.deepEqual([await number(base, 'eth_chainId'), ...(await heads(base))], [313378453, 1]);
   await base.send('anvil_setBalance', [ALICE, '0x5']);
   for (const account of [ALICE, BOB]) await network.send('anvil_setBalance', [account, '0x7']);
   await network.send('evm_mine');

@@ -50,7 +50,7 @@ test('a cluster forks a provider', async (t) => {
   const cluster = await api.cluster({ fork: { provider }, miner: { coinbase: 1 } });
   try {
     assert.equal(await balanceAt(cluster.providers[2]), '0x3');
-    assert.equal(await cluster.providers[1].send('eth_chainId'), '0x4d');
+    assert.equal(await cluster.providers[1].send('eth_chainId'), '0x7a69');
     assert.equal(await cluster.providers[1].send('eth_coinbase'), Object.keys(cluster.getInitialAccounts())[1]);
   } finally {
     await cluster.close();
