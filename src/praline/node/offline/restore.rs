@@ -16,7 +16,10 @@ use crate::{
     node::{
         NodeError,
         dir::{data_dir::NodeDir, generated::store_keys, mnemonic, survey::DirSurvey},
-        start::settings::{self, Difference, difference, follow_config, keep_earlier_meaning},
+        start::{
+            earlier_meaning::keep_earlier_meaning,
+            settings::{self, Difference, difference, follow_config},
+        },
     },
     telemetry::{Printer, Progress},
 };

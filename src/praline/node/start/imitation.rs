@@ -5,28 +5,9 @@ use crate::{config::Config, node::NodeError, telemetry::Printer};
 use praline_chain::{
     Chain,
     command::{Cheat, Write},
-    spec::ChainSpec,
 };
 use praline_replica::api::Backend;
 use praline_rpc::Like;
-
-/// Lets the values with which the chain was `made` beat the defaults of `--like`.
-pub(super) fn keep_stored_values(config: &mut Config, made: &ChainSpec) {
-    if !config.is_written("server", "like") || config.is_written("chain", "genesis_file") {
-        return;
-    }
-    if !config.is_written("chain", "chain_id") {
-        config.local.habits.logged.contracts_see_chain_one &=
-            config.chain.chain_id == made.chain_id;
-        config.chain.chain_id = made.chain_id;
-    }
-    if !config.is_written("chain", "network_id") {
-        config.chain.network_id = made.network_id;
-    }
-    if !config.is_written("chain", "difficulty") {
-        config.chain.genesis.difficulty = made.genesis.difficulty;
-    }
-}
 
 pub(super) async fn complete_new_chain(config: &Config, backend: &dyn Backend, printer: &Printer) {
     let (persona, chain) = (config.server.like.map(Like::persona), backend.local());

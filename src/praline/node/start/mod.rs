@@ -9,6 +9,7 @@
 
 pub(super) mod chains;
 mod dumped_rules;
+pub(super) mod earlier_meaning;
 mod exposure;
 mod fork_flags;
 pub(super) mod genesis;
