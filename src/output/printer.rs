@@ -406,7 +406,7 @@ fn put(output: &mut impl Write, batch: &mut Vec<u8>) {
 /// Puts the time before each line of a text, and removes colours.
 fn with_times(text: &str) -> Vec<u8> {
     let time = format!("{:.3}", jiff::Timestamp::now());
-    let plain = without_colors(text);
+    let plain = anstream::adapter::strip_str(text).to_string();
     let mut out = String::with_capacity(plain.len() + 32);
     for line in plain.split('\n') {
         out.push_str(&time);
@@ -415,17 +415,4 @@ fn with_times(text: &str) -> Vec<u8> {
         out.push('\n');
     }
     out.into_bytes()
-}
-
-/// Removes ANSI's escape sequences (ECMA-48: `ESC [`, parameters, a letter).
-fn without_colors(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    let mut rest = text;
-    while let Some((before, after)) = rest.split_once("\u{1b}[") {
-        out.push_str(before);
-        let end = after.find(|c: char| c.is_ascii_alphabetic());
-        rest = end.map_or("", |end| &after[end + 1..]);
-    }
-    out.push_str(rest);
-    out
 }

@@ -184,6 +184,15 @@ fn cluster_configs(run: &RunBrowser, relay: SocketAddr) -> Result<ClusterConfigs
     })
 }
 
+fn warn_of_ignored_keys(config: &Config, printer: &Printer) {
+    let ignored = config.ignored_by_tabs().join(", ");
+    if !ignored.is_empty() {
+        printer.warning(&format!(
+            "only native members follow these settings, and tabs do not: {ignored}"
+        ));
+    }
+}
+
 /// Serves page and relay, and runs the native members of the config, until a signal arrives.
 pub(crate) async fn serve_tabs(
     run: RunBrowser,
@@ -237,12 +246,7 @@ pub(crate) async fn serve_tabs(
         "\nOpen each address in a tab of its own. The cluster starts with all tabs, and then goes on with a majority.\n\n{}\n",
         links.join("\n")
     ));
-    let ignored = config.ignored_by_tabs().join(", ");
-    if !ignored.is_empty() {
-        printer.warning(&format!(
-            "only native members follow these settings, and tabs do not: {ignored}"
-        ));
-    }
+    warn_of_ignored_keys(&config, printer);
     let native = native_members(&config, printer).await;
     let native = native.into_iter().map(|member| {
         let run = MemberRun {

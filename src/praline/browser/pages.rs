@@ -61,11 +61,10 @@ pub(super) struct ClusterConfigs {
 impl ClusterConfigs {
     /// Returns the config for a request with this query.
     fn for_query(&self, query: &str) -> &str {
-        let given = query
-            .split('&')
-            .find_map(|pair| pair.strip_prefix("token="));
+        let mut pairs = form_urlencoded::parse(query.as_bytes());
+        let given = pairs.find_map(|(name, value)| (name == "token").then_some(value));
         match &self.token {
-            Some(token) if given != Some(token) => &self.public,
+            Some(token) if given.as_deref() != Some(token) => &self.public,
             _ => &self.with_secrets,
         }
     }

@@ -259,11 +259,11 @@ fn from_enode(url: &str) -> Result<NewMember, String> {
     let (host, _) = place.rsplit_once(':').ok_or(OBJECT)?;
     let (mut peer_address, mut rpc_address) = (place.clone(), format!("{host}:0"));
     let mut name = None;
-    for (field, value) in query.split('&').filter_map(|pair| pair.split_once('=')) {
-        match field {
+    for (field, value) in form_urlencoded::parse(query.as_bytes()) {
+        match &*field {
             "raftport" => peer_address = address(&format!("{host}:{value}"))?,
             "rpcport" => rpc_address = address(&format!("{host}:{value}"))?,
-            "name" => name = Some(value.to_owned()),
+            "name" => name = Some(value.into_owned()),
             _ => {}
         }
     }

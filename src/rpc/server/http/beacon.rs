@@ -247,11 +247,9 @@ fn block_id(call: &Call, text: &str) -> Result<BlockId, BeaconError> {
 /// Reads `versioned_hashes=A,B`, or repeated parameters.
 fn versioned_hashes(query: &str) -> Result<Option<Vec<B256>>, BeaconError> {
     let mut hashes = Vec::new();
-    for pair in query.split('&') {
-        let Some(("versioned_hashes", values)) = pair.split_once('=') else {
-            continue;
-        };
-        for text in values.replace("%2C", ",").split(',') {
+    let pairs = form_urlencoded::parse(query.as_bytes());
+    for (_, values) in pairs.filter(|(name, _)| name == "versioned_hashes") {
+        for text in values.split(',') {
             let mut hash = B256::ZERO;
             hex::decode_to_slice(text, hash.as_mut_slice()).map_err(|_| {
                 let message = format!("Invalid versioned hash: {text}");

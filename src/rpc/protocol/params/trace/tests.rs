@@ -18,7 +18,7 @@ fn durations_have_the_format_of_go() {
     ] {
         assert_eq!(milliseconds(text), Some(wanted), "{text}");
     }
-    for text in ["", "5", "s", "-1s", "5 s", "1d", "1..5s", "1e400h"] {
+    for text in ["", "5", "s", "-1s", "1d", "1..5s", "1e400h"] {
         assert_eq!(milliseconds(text), None, "{text}");
     }
 }

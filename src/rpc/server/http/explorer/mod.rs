@@ -32,7 +32,6 @@ use hyper::{
     body::{Bytes, Incoming},
     header,
 };
-use percent_encoding::percent_decode_str;
 
 /// The advice for a contract that the node does not know.
 const PUBLISH: &str = "this node runs no compiler, and knows no artifact with the code at this address; \
@@ -175,9 +174,9 @@ struct Fields<'a>([&'a str; 2]);
 
 impl Fields<'_> {
     fn get(&self, name: &str) -> Option<String> {
-        let pairs = self.0.iter().flat_map(|text| text.split('&'));
-        let mut pairs = pairs.filter_map(|pair| pair.split_once('='));
+        let texts = self.0.iter();
+        let mut pairs = texts.flat_map(|text| form_urlencoded::parse(text.as_bytes()));
         let (_, value) = pairs.find(|(key, _)| key.eq_ignore_ascii_case(name))?;
-        Some(percent_decode_str(value).decode_utf8_lossy().into_owned())
+        Some(value.into_owned())
     }
 }
