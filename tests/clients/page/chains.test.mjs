@@ -115,7 +115,7 @@ test('a token stays in the URL, a branch belongs to its chain, and a wallet gets
 
 test('a fork warns of its chain id, and a wallet that stays on the network is no success', async (t) => {
   const [network, port] = [`${node}/chain/side`, await freePorts(1)];
-  const [url, fork] = [`http://127.0.0.1:${port}`, start(praline, ['--nodes', '1', '--port', `${port}`, '--ephemeral', '--fork-url', network])];
+  const [url, fork] = [`http://127.0.0.1:${port}`, start(praline, ['--nodes', '1', '--port', `${port}`, '--ephemeral', '--fork-url', network, '--fork-keep-chain-id'])];
   t.after(() => page.goto('about:blank').finally(() => fork.stop()));
   await fork.until(/Listening on /g);
   await page.goto(url);

@@ -25,7 +25,7 @@ after(async () => {
 
 test('tabs refuse cheats if the config forbids them', async () => {
   const [tab] = await cluster.openAll();
-  await assert.rejects(rpc(tab, 'anvil_mine'), /cheats/);
+  await assert.rejects(rpc(tab, 'anvil_mine'), /anvil_mine does not exist/);
   assert.equal(await rpc(tab, 'eth_blockNumber'), '0x0');
 });
 

@@ -278,7 +278,7 @@ async fn addresses_that_a_config_gains_are_funded_once_and_after_each_reset() {
             nodes,
             ..Options::default()
         };
-        let mut cluster = Cluster::planned(&options);
+        let cluster = Cluster::planned(&options);
         cluster.extend_config(STAGING);
         let mut cluster = cluster.started().await;
         until_a_chain_exists(&cluster.nodes[0]).await;
