@@ -124,7 +124,8 @@ async fn show(flags: &CoverageFlags, printer: &Printer) -> Result<(), CoverageEr
     // After a reset, the counts cannot be asked for again.
     flags.lcov.as_deref().map(reports::prepare).transpose()?;
     let include = Some(&flags.include).filter(|include| !include.is_empty());
-    let options = json!([{"reset": flags.reset, "include": include, "exclude": flags.exclude}]);
+    let exclude = Some(&flags.exclude).filter(|exclude| !exclude.is_empty());
+    let options = json!([{"reset": flags.reset, "include": include, "exclude": exclude}]);
     let response: Option<Response> = call(&flags.node.url, "cluster_coverage", options).await?;
     let Response { report, warnings } = response.ok_or(CoverageError::NotMeasured)?;
     for warning in &warnings {

@@ -109,7 +109,9 @@ async fn show(flags: &GasFlags, printer: &Printer) -> Result<(), GasError> {
         .map(read)
         .transpose()?
         .unwrap_or_default();
-    let options = json!([{"reset": flags.reset, "exclude": flags.exclude}]);
+    // An empty list would replace the node's own.
+    let exclude = Some(&flags.exclude).filter(|exclude| !exclude.is_empty());
+    let options = json!([{"reset": flags.reset, "exclude": exclude}]);
     let response: Option<Response> = call(&flags.node.url, "cluster_gas", options).await?;
     let Response {
         rows,
