@@ -7,7 +7,8 @@ use super::settings::difference;
 use crate::config::Config;
 use praline_chain::spec::{ChainSpec, GenesisSpec, Hardfork};
 
-/// Lets a config mean what it meant when the chain `made` began, although defaults may have changed since.
+/// Lets a config mean what it meant when the chain `made` began, although defaults may have
+/// changed since.
 pub(in crate::node) fn keep_earlier_meaning(config: &mut Config, made: &ChainSpec) {
     keep_hardfork(config, made);
     keep_earlier_reading(config, made);
@@ -29,7 +30,8 @@ fn keep_hardfork(config: &mut Config, made: &ChainSpec) {
     let [has_hardfork, has_gas_limit, has_difficulty] =
         ["hardfork", "gas_limit", "difficulty"].map(|key| config.is_written("chain", key));
     let is_imitated = config.is_written("server", "like");
-    let (asked, stored) = (&mut config.chain, made.genesis_rules().fork);
+    let asked = &mut config.chain;
+    let stored = made.genesis_rules().fork;
     // A genesis file in geth's format has a schedule of its own.
     let is_default = !has_hardfork
         && asked.genesis.system_contracts
@@ -53,17 +55,18 @@ fn keep_hardfork(config: &mut Config, made: &ChainSpec) {
     };
 }
 
-/// Gives the genesis file the meaning that it had in version 0.2.0, if the chain `made` began with that.
+/// Gives the genesis file the meaning that it had in version 0.2.0, if the chain `made` began
+/// with that.
 fn keep_earlier_reading(config: &mut Config, made: &ChainSpec) {
+    if made.genesis.system_contracts {
+        return;
+    }
     let asked = &config.chain;
     let is_earlier = |earlier: &&ChainSpec| {
         asked.genesis.system_contracts
             || (difference(made, asked).is_some() && difference(made, earlier).is_none())
     };
-    let earlier = config
-        .earlier_reading()
-        .filter(|_| !made.genesis.system_contracts);
-    let Some(earlier) = earlier.filter(is_earlier).cloned() else {
+    let Some(earlier) = config.earlier_reading().filter(is_earlier).cloned() else {
         return;
     };
     // The chain's random mnemonic may have replaced the accounts since the file was read.
