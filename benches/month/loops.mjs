@@ -10,8 +10,6 @@ import { startAlone } from './processes.mjs';
  * @property {number} rounds
  * @property {string[]} judged The files that must not grow, and `memory`.
  * @property {string[]} [flags]
- * @property {number} [replacedBytes] What a round replaces. Pruning goes by the clock, so the file
- *   of a fast loop grows and shrinks by turns. It must only stay below the total of these bytes.
  * @property {(node: Server) => Promise<(round: number) => Promise<unknown>>} begin Returns what each round does.
  */
 
@@ -56,8 +54,7 @@ const LOOPS = [
   {
     name: 'codes of `anvil_setCode`, each with a block',
     rounds: 10_000,
-    judged: ['memory'],
-    replacedBytes: 3200,
+    judged: ['chain.redb', 'memory'],
     begin: async (node) => async (round) => {
       await node.call('anvil_setCode', CONTRACT, `0x00${word(round).repeat(100)}`);
       await node.call('evm_mine');
@@ -101,14 +98,14 @@ async function fillRecords(node) {
 }
 
 /**
- * Runs each loop on a pruned node, and returns pairs of sizes in bytes, usually after the first
- * half and after the second one. The log grows and is cut by turns, so its size is the largest one
+ * Runs each loop on a pruned node, and returns pairs of sizes in bytes: after the first
+ * half and after the second one. Files grow and are cut by turns, so their size is the largest one
  * in each half.
  */
 export async function loops() {
-  /** @type {{title: string, sizes: number[], ratioMax?: number}[]} */
+  /** @type {{title: string, sizes: number[]}[]} */
   const results = [];
-  for (const { name, rounds, judged, flags = [], replacedBytes, begin } of LOOPS) {
+  for (const { name, rounds, judged, flags = [], begin } of LOOPS) {
     // From Cancun on, each block adds slots to the state.
     const node = await startAlone(['--keep-history', '100', '--hardfork', 'shanghai', ...flags]);
     if (judged.includes('chain.redb')) await fillRecords(node);
@@ -121,20 +118,21 @@ export async function loops() {
       sizes: [0, 0],
     }));
     for (const part of [0, 1]) {
-      let log = 0;
+      const measureFiles = () => {
+        for (const { what, sizes } of own) {
+          if (what !== 'memory') sizes[part] = Math.max(sizes[part], node.diskBytes(what));
+        }
+      };
       for (let round = 0; round < half; round += 1) {
         await step(part * half + round);
-        if (judged.includes('log')) log = Math.max(log, node.diskBytes('log'));
+        measureFiles();
       }
       await sleep(SETTLE_MS);
-      for (const { what, sizes } of own) sizes[part] = { log, memory: node.memoryBytes() }[what] ?? node.diskBytes(what);
+      measureFiles();
+      for (const { what, sizes } of own) if (what === 'memory') sizes[part] = node.memoryBytes();
     }
 
     results.push(...own);
-    if (replacedBytes) {
-      const sizes = [rounds * replacedBytes, node.diskBytes('chain.redb')];
-      results.push({ title: `the size of ${loop}, and chain.redb`, sizes, ratioMax: 1 });
-    }
     await node.kill();
   }
   return results;

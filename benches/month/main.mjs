@@ -221,11 +221,10 @@ function judge(floors) {
 
 /** @returns {Promise<Floor[]>} */
 async function ofLoops() {
-  return (await loops()).map(({ title, sizes, ratioMax }) => [
+  return (await loops()).map(({ title, sizes }) => [
     `${title}, MiB`,
     mib(sizes[0]),
     mib(sizes[1]),
-    ratioMax,
   ]);
 }
 

@@ -18,9 +18,10 @@ use std::sync::Arc;
 pub(super) const FORMAT: u8 = 3;
 /// The format of a fork's checkpoint, which appends the block from which it forks.
 const FORK_FORMAT: u8 = 4;
-/// What is added to either format if the snapshots are [stored apart](snapshots).
+/// What is added to either format if the snapshots are [stored apart](super::snapshots).
 const SEPARATE_SNAPSHOTS: u8 = 2;
-/// What is added if the outcomes of requests and the pushed values are [stored apart](requests).
+/// What is added if the outcomes of requests and the pushed values are
+/// [stored apart](super::requests).
 const SEPARATE_REQUESTS: u8 = 4;
 pub(super) const LAST_FORMAT: u8 = FORK_FORMAT + SEPARATE_SNAPSHOTS + SEPARATE_REQUESTS;
 
