@@ -1,4 +1,4 @@
-//! Records what a call tree needs beside the [costs](super::costs): the words that instructions
+//! Records what a call tree needs beside the [costs]: the words that instructions
 //! compute, what they write to memory, and the storage writes and logs, each at its instruction.
 //!
 //! The code gives every other word of the stack, so a reader can rebuild the stack at any instruction.

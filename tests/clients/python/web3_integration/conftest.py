@@ -9,6 +9,7 @@ PRALINE_URLS: the node, by its HTTP address. PRALINE_UPSTREAM: the same node or 
 chain is prepared, so that a test reads on one node what another was told.
 """
 
+import itertools
 import os
 
 import pytest
@@ -56,6 +57,16 @@ def pytest_collection_modifyitems(items):
     for item in items:
         if reason := FAILS_IN_WEB3.get(item.nodeid):
             item.add_marker(pytest.mark.xfail(reason=reason, strict=True))
+
+
+class CountingMocker(RequestMocker):
+    """web3.py 7.16 copies an `itertools.count` to see the next id, which Python no longer can."""
+
+    def _build_request_id(self):
+        provider = self.w3.provider
+        upcoming = next(provider.request_counter)
+        provider.request_counter = itertools.count(upcoming)
+        return upcoming
 
 
 class Chain:
@@ -130,7 +141,7 @@ def w3(chain):
 
 @pytest.fixture(scope="session")
 def request_mocker():
-    return RequestMocker
+    return CountingMocker
 
 
 @pytest.fixture(scope="session")
