@@ -334,3 +334,40 @@ async fn a_chain_with_the_main_chains_interval_has_its_automine_too() {
         }
     }
 }
+
+#[tokio::test]
+async fn time_goes_on_after_a_config_has_lost_its_timestamp_increment() {
+    const INCREMENT: &str = "[mining]\ntimestamp_increment_seconds = 1000000000";
+    async fn mined_time(node: &Node) -> u128 {
+        node.call_until_leader("evm_mine", json!([])).await;
+        let block = node.ask("eth_getBlockByNumber", json!(["latest", false]));
+        quantity(&block.await["timestamp"])
+    }
+
+    for nodes in [1, 3] {
+        let options = Options {
+            nodes,
+            storage: INCREMENT,
+            ..Options::default()
+        };
+        let mut cluster = Cluster::start(&options).await;
+        let mut newest = mined_time(&cluster.nodes[0]).await;
+        cluster.edit_config(|config| config.replace(INCREMENT, ""));
+        for node in 0..usize::from(nodes) {
+            restart(&mut cluster, node).await;
+        }
+
+        let node = &cluster.nodes[0];
+        let has_lost_increment = async || {
+            let before = std::mem::replace(&mut newest, mined_time(node).await);
+            newest - before < 1000
+        };
+        assert!(eventually(has_lost_increment).await);
+
+        // The newest block is decades ahead, so a clock that stayed behind would hide this.
+        node.call_until_leader("evm_increaseTime", json!([1000]))
+            .await;
+        let passed = mined_time(node).await - newest;
+        assert!((1000..2000).contains(&passed), "{nodes} nodes: {passed}");
+    }
+}

@@ -35,13 +35,21 @@ pub(super) fn cheat(leader: &mut Leader<'_>, cheat: &Cheat) -> Planned {
         chain.check_kept(cheat, &*node.shared.archive)?;
     }
     let (cheat, outcome) = chain.resolve_cheat(cheat.clone(), leader.now_ms())?;
-    if let Some(increase) = chain.catching_up_before(&cheat, leader.now_ms()) {
-        return Err(Refusal::NotYet(Need::Cheat(Box::new(increase))));
-    }
+    catch_up_before(leader, std::slice::from_ref(&cheat))?;
     if restarts_interval(chain, &cheat) {
         leader.notes.next_interval_ms = None;
     }
     Ok((Proposal::from(Body::Cheat(cheat)).with(extension), outcome))
+}
+
+/// Lets the clock reach the newest block first, if blocks follow it again after these cheats.
+pub(super) fn catch_up_before(leader: &Leader<'_>, cheats: &[Cheat]) -> Result<(), Refusal> {
+    for cheat in cheats {
+        if let Some(increase) = leader.chain.catching_up_before(cheat, leader.now_ms()) {
+            return Err(Refusal::NotYet(Need::Cheat(Box::new(increase))));
+        }
+    }
+    Ok(())
 }
 
 /// Returns whether a cheat sets an interval, which then counts from now on.

@@ -10,6 +10,7 @@ use praline_chain::{
     facts::Facts,
     import::ImportedBlock,
     load::LoadPart,
+    policy::PolicyChange,
     startup::{Filling, taken},
     tokens::TokenChange,
 };
@@ -106,6 +107,11 @@ fn extension(leader: &Leader<'_>, request: RequestId, extension: &Extension) -> 
         Extension::Contracts(change) => leader.node.shared.archive.check_contracts(change),
         _ => leader.chain.check_extension(extension),
     })?;
+    if let Extension::Policy(change) = extension
+        && let PolicyChange::Adopt { change, .. } = &**change
+    {
+        cheats::catch_up_before(leader, &change.cheats)?;
+    }
 
     let outcome = match extension {
         Extension::Memo(memo) => {
@@ -146,6 +152,9 @@ fn start_step(
     // A claim may reset the chain, which needs its history.
     leader.history()?;
     leader.chain.check_start(step, &request)?;
+    if let StartStep::Configure(change) = &**step {
+        cheats::catch_up_before(leader, &change.cheats)?;
+    }
     Ok(Body::Start(Arc::clone(step)).into())
 }
 
