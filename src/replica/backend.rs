@@ -25,7 +25,7 @@ use praline_chain::{
     Chain,
     archive::Archive,
     block::BlockRecord,
-    command::{Command, Extension, Intent, Outcome},
+    command::{Command, Intent, Outcome},
     facts::{Certainty, FactKey},
     refresh::RefreshReport,
 };
@@ -63,8 +63,7 @@ impl Replica {
             return;
         }
         if shared.head().unlogged_habits(&[]).is_some() {
-            let intent = Extension::Intent(Intent::AdoptHabits);
-            let _ = Box::pin(self.0.router.write(intent.into())).await;
+            let _ = Box::pin(self.0.router.write(Intent::AdoptHabits.into())).await;
         }
         shared.has_answered.store(true, Ordering::Relaxed);
     }

@@ -5,7 +5,7 @@ use crate::upstream::UpstreamError;
 use alloy::primitives::{B256, B512, Bytes};
 use praline_chain::{
     ForkBase, ForkPoint, Rejection,
-    command::{Command, Extension, Write},
+    command::{Command, Extension, WireCommand, Write},
     facts::{FactKey, Facts},
 };
 use praline_consensus::{MemberChange, MembershipError, ProposeError};
@@ -90,13 +90,13 @@ pub(super) enum Request {
 impl Request {
     /// Returns the request that forwards a command to the leader.
     pub(super) fn submit(request: RequestId, command: Command, limit_ms: u64) -> Self {
-        match command {
-            Command::Write(write) => Self::Write {
+        match command.into_wire() {
+            WireCommand::Write(write) => Self::Write {
                 request,
                 write,
                 limit_ms,
             },
-            Command::Extension(extension) => Self::Extension {
+            WireCommand::Extension(extension) => Self::Extension {
                 request,
                 extension,
                 limit_ms,

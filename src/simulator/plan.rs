@@ -43,7 +43,6 @@ pub(super) const RARE_WRITES: &[RareWrite] = &[
     RareWrite::ForkInBlock,
     RareWrite::Replay,
     RareWrite::Finality,
-    RareWrite::Remine,
 ];
 
 /// A write of a rarely used method, or one that a node sends at start-up.
@@ -73,8 +72,6 @@ pub(super) enum RareWrite {
     Replay,
     /// Lets finality lag, or halts it.
     Finality,
-    /// Mines the unfinalized blocks again.
-    Remine,
 }
 
 /// An operation of a client.

@@ -11,7 +11,7 @@ use futures::future::{BoxFuture, FutureExt as _, ready};
 use praline_chain::{
     Rejection,
     archive::NestedStore,
-    command::{Command, Envelope, Extension, Write},
+    command::{Action, Command, Envelope, Extension, Write},
 };
 use praline_consensus::{LeaderView, MemberChange, MembershipError, Progress, ProposeError};
 use praline_types::{LogIndex, LogPosition, MemberId, Payload, task::block_in_place};
@@ -109,16 +109,16 @@ impl ReplicatedLog for ChainLog {
     }
 
     fn check_room_for(&self, command: &Command) -> Result<(), Rejection> {
-        match command {
+        match command.action {
             // A fork and a refresh replace the history. Filters and settings add none.
-            Command::Write(Write::Fork { .. })
-            | Command::Extension(
+            Action::Write(Write::Fork { .. })
+            | Action::Extension(
                 Extension::Refresh(_)
                 | Extension::RefreshOnward(_)
                 | Extension::Notice(_)
                 | Extension::Policy(_),
             ) => Ok(()),
-            Command::Write(Write::Facts(_)) => self.check_size(true),
+            Action::Write(Write::Facts(_)) => self.check_size(true),
             _ => self.check_room(),
         }
     }

@@ -18,7 +18,7 @@ use alloy::primitives::B256;
 use movement::{Movement, Waiter, WaiterId};
 use praline_chain::{
     BuiltBlock, Chain, Rejection,
-    command::{Body, Command, Extension, Write},
+    command::{Action, Body, Command, Extension, Write},
     facts::{FactKey, Speculation},
     pool::Pool,
 };
@@ -427,7 +427,10 @@ impl Drafts {
             Some(Write::Cheat(_) | Write::Mine { .. } | Write::MineRange { .. }) => true,
             _ => {
                 command.has_steps()
-                    || matches!(command, Command::Extension(Extension::AccountCheats(_)))
+                    || matches!(
+                        command.action,
+                        Action::Extension(Extension::AccountCheats(_))
+                    )
             }
         };
         self.holds_writes() && can_move_keys() && !self.has_moved(request)

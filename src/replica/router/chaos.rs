@@ -3,7 +3,7 @@
 use super::Router;
 use crate::api::WriteError;
 use futures::future::select;
-use praline_chain::command::{Command, Extension};
+use praline_chain::command::Extension;
 use praline_consensus::Progress;
 use praline_types::LogIndex;
 use std::time::Duration;
@@ -32,7 +32,7 @@ impl Router {
         let step = self.shared.head().giving_up(error.to_string());
         if let Some(step) = step {
             // The work may be done meanwhile. If not, the next failure gives it up.
-            let _ = self.write(Command::Extension(Extension::Chaos(step))).await;
+            let _ = self.write(Extension::Chaos(step).into()).await;
         }
     }
 }

@@ -87,7 +87,7 @@ impl Router {
             });
             let moved = async {
                 let report = block_in_place(|| self.shared.head().try_refresh(&refresh))?;
-                let command = Command::Extension(Extension::RefreshOnward(Arc::clone(&refresh)));
+                let command = Command::from(Extension::RefreshOnward(Arc::clone(&refresh)));
                 if !is_dry {
                     self.attempt(&attempts, &command).await?;
                 }

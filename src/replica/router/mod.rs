@@ -34,7 +34,7 @@ use futures::{
 };
 use praline_chain::{
     Rejection,
-    command::{Command, Extension, Growth, Outcome, Write},
+    command::{Action, Command, Extension, Growth, Outcome, Write},
     facts::{Certainty, FactKey, Speculation},
     limits::NodeLimits,
     load::LoadStep,
@@ -163,9 +163,9 @@ impl Router {
         // These name their keys without an execution, so none is a guess.
         let is_exact = (command.has_steps() && command.as_write().is_none())
             || matches!(
-                command,
-                Command::Write(Write::Load(_) | Write::LoadFirst { .. })
-                    | Command::Extension(Extension::AccountCheats(_))
+                command.action,
+                Action::Write(Write::Load(_) | Write::LoadFirst { .. })
+                    | Action::Extension(Extension::AccountCheats(_))
             );
         loop {
             let keys = match self.attempt(&attempts, command).await {
@@ -586,9 +586,7 @@ fn mining_ms(write: &Write) -> u64 {
             let empty = (blocks.len() as u64).saturating_mul(MINING_MS_PER_BLOCK);
             empty.saturating_add(gas / GAS_PER_MS_LEAST)
         }
-        Write::Reorg { depth, .. } | Write::Remine { depth, .. } => {
-            depth.saturating_mul(MINING_MS_PER_BLOCK)
-        }
+        Write::Reorg { depth, .. } => depth.saturating_mul(MINING_MS_PER_BLOCK),
         Write::Load(part) | Write::LoadFirst { part, .. } => {
             let bytes: usize = part.steps.iter().map(LoadStep::size).sum();
             bytes as u64 / LOAD_BYTES_PER_MS_LEAST

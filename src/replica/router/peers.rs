@@ -7,7 +7,10 @@ use crate::{
 };
 use alloy::primitives::Bytes;
 use futures::future::{Either, select};
-use praline_chain::{command::Command, session::Anchor};
+use praline_chain::{
+    command::{Command, WireCommand},
+    session::Anchor,
+};
 use praline_types::{LogIndex, MemberId, RequestId};
 use std::{sync::Arc, time::Duration};
 
@@ -115,9 +118,9 @@ impl Router {
                 write,
                 limit_ms,
             } => {
-                let (command, bytes) = (Command::Write(write), encoded.len());
+                let command = WireCommand::Write(write).into_command();
                 Response::Write(
-                    self.submit_within((request, anchor), command, bytes, limit_ms)
+                    self.submit_within((request, anchor), command, encoded.len(), limit_ms)
                         .await,
                 )
             }
@@ -126,9 +129,9 @@ impl Router {
                 extension,
                 limit_ms,
             } => {
-                let (command, bytes) = (Command::Extension(extension), encoded.len());
+                let command = WireCommand::Extension(extension).into_command();
                 Response::Write(
-                    self.submit_within((request, anchor), command, bytes, limit_ms)
+                    self.submit_within((request, anchor), command, encoded.len(), limit_ms)
                         .await,
                 )
             }

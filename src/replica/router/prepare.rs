@@ -52,11 +52,11 @@ impl Router {
         command: &Command,
         retry: &EstimateRetry,
     ) -> Result<Command, WriteError> {
-        let (mut plain, rules) = (command.without_rules(), command.rules());
-        if let Some(write) = plain.transaction_mut() {
-            *write = self.prepared(write, rules, retry).await?;
+        let mut prepared = command.clone();
+        if let Some(write) = prepared.transaction_mut() {
+            *write = self.prepared(write, command.rules(), retry).await?;
         }
-        Ok(plain.with_rules(rules.to_vec()))
+        Ok(prepared)
     }
 
     /// Returns whether only the refinement of an estimate has lacked facts, and gives that up.

@@ -192,9 +192,7 @@ async fn load_with(backend: &dyn Backend, dump: &Dump, mode: Mode) -> Result<(),
     }
     if let Some(height) = block_in_place(|| dump.height_without_blocks(&chain)) {
         // The dump's contracts may have stored block numbers.
-        let mined = backend
-            .submit(Extension::Intent(Intent::MineTo(height)).into(), None)
-            .await;
+        let mined = backend.submit(Intent::MineTo(height).into(), None).await;
         mined.map_err(|error| interrupted(error, "its accounts"))?;
     }
     let settings = [

@@ -8,7 +8,7 @@ use alloy::primitives::{B256, Keccak256, map::B256Map};
 use parking_lot::Mutex;
 use praline_chain::{
     catalogue::CatalogueChange,
-    command::{Cheat, Command, Extension, Outcome, Write},
+    command::{Cheat, Command, Extension, Outcome, WireCommand, Write},
     session::Sessions,
 };
 use praline_types::RequestId;
@@ -132,33 +132,33 @@ impl CallKey {
         // These ids must not change, because a retry may reach a member of another version.
         let numbered =
             |content: &[u8]| self.numbered_id(self.numbered.fetch_add(1, Relaxed), content);
-        Some(match command {
-            Command::Write(Write::Facts(_)) => return None,
+        Some(match &command.clone().into_wire() {
+            WireCommand::Write(Write::Facts(_)) => return None,
             // Another attempt may fill in other fees, or read another time.
-            Command::Write(
+            WireCommand::Write(
                 Write::Transaction(_)
                 | Write::Unsigned(_)
                 | Write::Permitted { .. }
                 | Write::Cheat(Cheat::SetTime { .. } | Cheat::UnlockAccount { .. }),
             )
-            | Command::Extension(Extension::Chaos(_)) => numbered(&[]),
+            | WireCommand::Extension(Extension::Chaos(_)) => numbered(&[]),
             // A part builds on those before it, so it counts as done only if they are the same.
-            Command::Write(write @ Write::Load(_)) => {
+            WireCommand::Write(write @ Write::Load(_)) => {
                 let mut loaded = self.loaded.lock();
                 *loaded = hash([&loaded[..], &encode(write)]);
                 self.id_of_step(&loaded[..])
             }
-            Command::Write(write @ (Write::Import(_) | Write::Fork { .. })) => {
+            WireCommand::Write(write @ (Write::Import(_) | Write::Fork { .. })) => {
                 self.id_of_step(&encode(write))
             }
-            Command::Write(write) => numbered(&encode(write)),
+            WireCommand::Write(write) => numbered(&encode(write)),
             // Another chain may have the name by the next attempt.
-            Command::Extension(Extension::Catalogue(change))
+            WireCommand::Extension(Extension::Catalogue(change))
                 if matches!(**change, CatalogueChange::Delete(_)) =>
             {
                 self.id_of_step(b"delete")
             }
-            Command::Extension(extension) => self.id_of_step(&encode(extension)),
+            WireCommand::Extension(extension) => self.id_of_step(&encode(extension)),
         })
     }
 

@@ -7,7 +7,7 @@
 use super::call::Call;
 use crate::protocol::error::RpcError;
 use alloy::primitives::Bytes;
-use praline_chain::command::{Extension, Outcome, Write};
+use praline_chain::command::{Action, Outcome, Write};
 use praline_replica::api::WriteError;
 
 impl Call {
@@ -33,7 +33,7 @@ impl Call {
         };
 
         // Whichever write reaches the leader first takes the id.
-        let placeholder = Extension::Memo(Bytes::new()).into();
+        let placeholder = Action::Memo(Bytes::new()).into();
         match self.backend.submit(placeholder, Some(id)).await {
             Ok(sent @ Outcome::Transaction(_)) => Ok(sent),
             // A leader that has refused the id itself remembers that.

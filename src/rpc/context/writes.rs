@@ -23,7 +23,7 @@ use praline_chain::{
     Chain,
     archive::Archive,
     chaos::ChaosStep,
-    command::{Cheat, Command, Extension, Outcome, Rule, Write},
+    command::{Action, Cheat, Command, Extension, Outcome, Rule, Write},
     facts::{Certainty, FactKey},
     memo::{self, MEMO_BYTES_MAX},
     refresh::RefreshReport,
@@ -187,8 +187,8 @@ impl Call {
         let (writer, command) = (self.writer()?, command.into());
         let id = writer.id_of(&command);
         let write = async {
-            if let (Some(gathered), Command::Write(Write::Cheat(cheat))) =
-                (&self.caller.gathered, &command)
+            if let (Some(gathered), Some(Write::Cheat(cheat))) =
+                (&self.caller.gathered, command.as_write())
                 && let Some(written) = Box::pin(gathered.add(cheat.clone(), &self.rules, id)).await
             {
                 return written;
@@ -220,7 +220,7 @@ impl Call {
                 blocks,
             })
             .into(),
-            None => Command::Write(write),
+            None => Command::from(write),
         };
         self.write(command).await
     }
@@ -264,7 +264,7 @@ impl Call {
 
     fn remember(&self, memo: &Memo, bytes: &[u8]) -> BoxFuture<'_, Result<Outcome, WriteError>> {
         self.backend.submit(
-            Extension::Memo(memo.masked(bytes).into()).into(),
+            Action::Memo(memo.masked(bytes).into()).into(),
             Some(memo.id),
         )
     }

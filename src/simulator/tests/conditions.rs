@@ -300,12 +300,7 @@ fn an_interrupted_transfer_finds_writes_that_stay_paused() {
 #[test]
 fn every_rare_write_can_succeed() {
     let funds = [RareWrite::Funds, RareWrite::Account];
-    // Only unfinalized blocks can be mined again, so mine some first.
-    let prepared = |write: &'static RareWrite| match write {
-        RareWrite::Remine => &[RareWrite::TimedBlocks, RareWrite::Remine][..],
-        _ => std::slice::from_ref(write),
-    };
-    let writes = funds.iter().chain(RARE_WRITES.iter().flat_map(prepared));
+    let writes = funds.iter().chain(RARE_WRITES);
     let send = |write: &RareWrite| Step::Send(2, Operation::Rare(*write, 501));
     // A replay waits for the upstream network, and no other write may overtake it.
     let times_ms = (0..).step_by(500);

@@ -1,9 +1,9 @@
-//! Carries the kinds of entries that are newer than version 0.2.0.
+//! Carries the extensions of log entries.
 //!
-//! [`Write`], [`Body`] and [`Cheat`] are released types and the log's format, so they never grow. A new
-//! kind is a variant of [`Extension`]. It reaches the leader as a [`Command`], and is logged in an [`Envelope`].
+//! [`Write`](super::Write), [`Body`] and [`Cheat`] never grow. A new kind of entry is a variant of
+//! [`Extension`], which is logged in an [`Envelope`].
 
-use super::{Body, Cheat, CodecError, Entry, Intent, RuledCommand, Write, ruled::Subject};
+use super::{Body, Cheat, CodecError, Entry, Intent, RuledCommand};
 use crate::{
     Applied, ApplyError, BlockRules, Chain, Rejection,
     appendix::identity::Identity,
@@ -29,7 +29,7 @@ const FORMAT: u8 = 3;
 /// The first byte of a named chain's entry. The chain's number follows, and then the entry.
 const NAMED_FORMAT: u8 = 4;
 
-/// A change of the chain that is newer than version 0.2.0. New variants go to the end.
+/// A change of the chain that follows the body of its entry. New variants go to the end.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Extension {
     /// Cheats that set balances, nonces, code or storage. They take effect in order, and either all or none of them.
@@ -57,7 +57,7 @@ pub enum Extension {
     /// The encoded call traces of loaded blocks, by number. They do not change the chain, and go to its archive.
     Traces(Vec<(u64, Bytes)>),
     /// Replaces as many of the newest blocks. Unlike [`Body::Rewind`], it leaves the settings for
-    /// the next block alone. The leader makes it of a [`Write::Reorg`].
+    /// the next block alone. The leader makes it of a [`Write::Reorg`](super::Write::Reorg).
     Reorg(Vec<ProposedBlock>),
     /// A change by a chaos URL.
     Chaos(ChaosStep),
@@ -97,11 +97,11 @@ pub enum Extension {
     SetHabits(#[serde(with = "crate::wire::json")] LoggedHabits),
     /// Replaces the configured default gas price, in wei.
     SetDefaultGasPrice(u64),
-    /// Asks the leader to compute a write. The log has only that write.
+    /// Only a [`WireCommand`](super::WireCommand) has this variant and the next two, and no entry.
     Intent(Intent),
-    /// Asks the leader to keep a [memo](crate::memo) with the request. The log has only the outcomes that store it.
+    /// See [`Self::Intent`].
     Memo(Bytes),
-    /// Asks the leader to apply rules to a command. The log has only the resulting entries.
+    /// See [`Self::Intent`].
     Ruled(Box<RuledCommand>),
     /// Adds transactions to the pool, where they replace others at any price. Only the leader makes
     /// this entry.
@@ -116,42 +116,6 @@ pub enum Extension {
     KeepEarlierTime(u64),
     /// Makes the token with this name valid again after a restore has suspended it.
     ResumeToken(String),
-}
-
-/// A change that a node sends to the leader.
-#[derive(Clone, Debug, PartialEq)]
-pub enum Command {
-    /// A kind of version 0.2.0 or earlier.
-    Write(Write),
-    /// A newer kind.
-    Extension(Extension),
-}
-
-impl From<Write> for Command {
-    fn from(write: Write) -> Self {
-        Self::Write(write)
-    }
-}
-
-impl From<Extension> for Command {
-    fn from(extension: Extension) -> Self {
-        Self::Extension(extension)
-    }
-}
-
-impl Command {
-    /// Returns the write, unless the command is of a newer kind.
-    pub fn as_write(&self) -> Option<&Write> {
-        match self {
-            Self::Write(write) => Some(write),
-            Self::Extension(Extension::Ruled(ruled))
-                if let Subject::Write(write) = &ruled.subject =>
-            {
-                Some(write)
-            }
-            Self::Extension(_) => None,
-        }
-    }
 }
 
 /// The payload of a log entry. Without an extension it has exactly the bytes of its [`Entry`].
@@ -241,7 +205,6 @@ impl Chain {
         match extension {
             Extension::AccountCheats(cheats) => self.check_account_cheats(cheats),
             Extension::Chaos(step) => self.check_chaos(step),
-            Extension::Intent(intent) => intent.resolve(self, None).map(drop),
             Extension::Mocks(change) => self.check_mocks(change),
             Extension::Catalogue(change) => self.check_catalogue(change),
             Extension::Policy(change) => self.check_policy(change),
@@ -249,7 +212,28 @@ impl Chain {
             Extension::Refresh(refresh) | Extension::RefreshOnward(refresh) => {
                 self.try_refresh(refresh).map(drop)
             }
-            _ => Ok(()),
+            Extension::SeparateSnapshots
+            | Extension::DropSnapshots { .. }
+            | Extension::SetBlockRules(_)
+            | Extension::Prune { .. }
+            | Extension::Identity(_)
+            | Extension::Traces(_)
+            | Extension::Reorg(_)
+            | Extension::Contracts(_)
+            | Extension::PruneTransactions { .. }
+            | Extension::EarlierHashes { .. }
+            | Extension::FreeCodes(_)
+            | Extension::Notice(_)
+            | Extension::KeepOutcomes(_)
+            | Extension::LoadsKeepSnapshots
+            | Extension::SetHabits(_)
+            | Extension::SetDefaultGasPrice(_)
+            | Extension::Intent(_)
+            | Extension::Memo(_)
+            | Extension::Ruled(_)
+            | Extension::Replacements(_)
+            | Extension::AdoptHabits(..)
+            | Extension::KeepEarlierTime(_) => Ok(()),
         }
     }
 

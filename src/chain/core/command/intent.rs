@@ -69,7 +69,7 @@ impl Intent {
 
     /// Returns the [`Write`] that fulfils the intent on a chain, if it takes one. An earlier leader
     /// may have begun the `request`.
-    pub fn resolve(
+    fn resolve(
         self,
         chain: &Chain,
         request: Option<RequestId>,

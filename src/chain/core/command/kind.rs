@@ -7,9 +7,8 @@
 #![deny(clippy::wildcard_enum_match_arm)]
 
 use super::{
-    Cheat, Command, Extension, Intent, Requirement, Rule, RuledCommand, Write,
+    Action, Cheat, Command, Extension, Intent, Requirement, Rule, Write,
     protocol::{NONE, of_habits, of_load, of_rule, since},
-    ruled::Subject,
 };
 use crate::{archive::ContractsChange, catalogue::CatalogueChange, chaos::ChaosStep};
 
@@ -97,9 +96,22 @@ impl Command {
     }
 
     fn kind(&self) -> Kind {
-        match self {
-            Self::Write(write) => of_write(write),
-            Self::Extension(extension) => extension.kind(),
+        let rules = self.rules();
+        let mines_pool = |rule: &Rule| matches!(rule, Rule::ThenMinesPool | Rule::ResumesMining);
+        let plain = match &self.action {
+            // The blocks that follow would be refused after the cheat has taken effect.
+            Action::Write(write @ Write::Cheat(Cheat::SetAutomine { enabled: true })) => {
+                of_write(write).adds_if(rules.iter().any(mines_pool))
+            }
+            Action::Write(write) => of_write(write),
+            Action::Extension(extension) => extension.kind(),
+            Action::Intent(intent) => of_intent(intent),
+            Action::Memo(_) => KNOWN.frees(),
+        };
+        let of_rules = rules.iter().map(of_rule);
+        Kind {
+            requirement: of_rules.fold(plain.requirement, Requirement::max),
+            ..plain
         }
     }
 }
@@ -121,7 +133,11 @@ impl Extension {
             Self::Prune { .. } | Self::Traces(_) | Self::Refresh(_) | Self::RefreshOnward(_) => {
                 KNOWN.long()
             }
-            Self::KeepOutcomes(_) | Self::KeepEarlierTime(_) => KNOWN.leaders_own(),
+            Self::KeepOutcomes(_)
+            | Self::KeepEarlierTime(_)
+            | Self::Intent(_)
+            | Self::Memo(_)
+            | Self::Ruled(_) => KNOWN.leaders_own(),
             Self::AccountCheats(cheats) => KNOWN.adds().long_if(cheats.len() > MANY_CHANGES),
             Self::DropSnapshots { first, last } => KNOWN.frees().long_if(first != last),
             Self::Reorg(_) => KNOWN.long().leaders_own(),
@@ -138,9 +154,6 @@ impl Extension {
             }
             Self::Policy(change) => KNOWN.long_if(change.has_cheats()),
             Self::SetHabits(habits) | Self::AdoptHabits(habits, _) => Kind::new(of_habits(*habits)),
-            Self::Intent(intent) => of_intent(intent),
-            Self::Memo(_) => KNOWN.frees(),
-            Self::Ruled(ruled) => of_ruled(ruled).leaders_own(),
             Self::Replacements(_) => KNOWN.adds().leaders_own(),
             Self::ResumeToken(_) => Kind::since(8, "resume a token"),
         }
@@ -155,23 +168,6 @@ fn of_intent(intent: &Intent) -> Kind {
     }
 }
 
-fn of_ruled(RuledCommand { subject, rules }: &RuledCommand) -> Kind {
-    let mines_pool = |rule: &Rule| matches!(rule, Rule::ThenMinesPool | Rule::ResumesMining);
-    let plain = match subject {
-        // The blocks that follow would be refused after the cheat has taken effect.
-        Subject::Write(write @ Write::Cheat(Cheat::SetAutomine { enabled: true })) => {
-            of_write(write).adds_if(rules.iter().any(mines_pool))
-        }
-        Subject::Write(write) => of_write(write),
-        Subject::AccountCheats(_) | Subject::Chaos(_) => KNOWN.adds(),
-    };
-    let of_rules = rules.iter().map(of_rule);
-    Kind {
-        requirement: of_rules.fold(plain.requirement, Requirement::max),
-        ..plain
-    }
-}
-
 fn of_write(write: &Write) -> Kind {
     match write {
         Write::Transaction(_)
@@ -181,7 +177,6 @@ fn of_write(write: &Write) -> Kind {
         | Write::KvPut { .. }
         | Write::Reorg { .. }
         | Write::Permitted { .. }
-        | Write::Remine { .. }
         | Write::MineRange { .. } => KNOWN.adds(),
         Write::Cheat(cheat) => of_cheat(cheat),
         Write::Load(part) => Kind::new(of_load(part)).adds(),
@@ -190,6 +185,7 @@ fn of_write(write: &Write) -> Kind {
         | Write::Facts(_)
         | Write::Replay
         | Write::Start(_)
+        | Write::Retired
         | Write::Token(_) => KNOWN,
     }
 }

@@ -12,7 +12,8 @@ mod kind;
 pub mod load;
 pub(crate) mod origin;
 mod protocol;
-mod ruled;
+mod request;
+mod rules;
 mod start;
 mod steps;
 
@@ -36,7 +37,7 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
 pub use codec::CodecError;
-pub use envelope::{Command, Envelope, Extension};
+pub use envelope::{Envelope, Extension};
 pub use fork::{ForkBase, ForkPoint, LiveNetwork};
 pub use protocol::Requirement;
 pub use start::{SettingsChange, StartStep};
@@ -44,7 +45,8 @@ pub use {
     conditions::Conditions,
     intent::Intent,
     kind::Growth,
-    ruled::{Rule, RuledCommand, SendRule},
+    request::{Action, Command, RuledCommand, WireCommand},
+    rules::{Rule, SendRule},
     steps::{Moment, Step},
 };
 
@@ -379,14 +381,8 @@ pub enum Write {
     },
     /// Records what a member's start does once for the whole cluster.
     Start(Arc<StartStep>),
-    /// Replaces the newest blocks by others with the same transactions, as a reorg of a public network does. Members
-    /// of version 0.2.0 send it for their chaos URLs.
-    Remine {
-        /// The number of blocks; fewer are replaced if the others are finalized.
-        depth: u64,
-        /// Whether each transaction moves to the block before its own, or to the one after it.
-        earlier: bool,
-    },
+    /// Keeps the numbers of the later variants. No member sends it.
+    Retired,
     /// Creates or revokes a token.
     Token(TokenChange),
     /// As [`Write::Mine`], but the empty blocks between the first and the last one are a range.

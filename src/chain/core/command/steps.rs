@@ -4,7 +4,7 @@
 //! follows from the chain and the outcomes of the earlier steps alone, so the next leader can
 //! continue.
 
-use super::{Cheat, Command, Extension, Outcome, Rule, RuledCommand, Write, intent::slot_plus};
+use super::{Action, Cheat, Command, Extension, Outcome, Rule, Write, intent::slot_plus};
 use crate::{Chain, Rejection, session::Session, state::StateRead as _};
 use alloy::{consensus::Transaction as _, primitives::B256};
 use praline_types::RequestId;
@@ -40,7 +40,7 @@ pub struct Moment<'a> {
 impl Command {
     /// Returns whether the command has to be turned into [steps](Self::next_step).
     pub fn has_steps(&self) -> bool {
-        matches!(self, Self::Extension(Extension::Intent(_)))
+        matches!(self.action, Action::Intent(_))
             || self
                 .rules()
                 .iter()
@@ -49,24 +49,20 @@ impl Command {
 
     /// Returns the next step. The command in it has no steps of its own.
     pub fn next_step(&self, moment: Moment<'_>) -> Result<Step, Rejection> {
-        match self {
-            Self::Extension(Extension::Intent(intent)) => intent.step(moment),
-            Self::Extension(Extension::Ruled(ruled)) if moment.earlier.is_empty() => {
-                ruled.first_step(moment)
-            }
-            Self::Extension(Extension::Ruled(ruled)) => Ok(ruled.later_step(moment)),
-            plain => Ok(Step::Last(plain.clone(), None)),
+        match self.action {
+            Action::Intent(intent) => intent.step(moment),
+            _ if moment.earlier.is_empty() => self.first_step(moment),
+            _ => Ok(self.later_step(moment)),
         }
     }
-}
 
-impl RuledCommand {
     /// Checks and completes the command itself.
     fn first_step(&self, moment: Moment<'_>) -> Result<Step, Rejection> {
         let (chain, settings) = (moment.chain, moment.chain.settings());
-        let (mut command, mut send_rules) = (self.plain(), Vec::new());
+        let mut command = Self::from(self.action.clone());
+        let mut send_rules = Vec::new();
         let (mut outcome, mut continues) = (None, false);
-        for rule in &self.rules {
+        for rule in self.rules() {
             match (rule, cheats_of(&mut command)) {
                 (Rule::Send(_), _) => send_rules.push(rule.clone()),
                 (Rule::OnlyIf(conditions), _) => conditions.check(chain)?,
@@ -135,10 +131,10 @@ impl RuledCommand {
     fn later_step(&self, moment: Moment<'_>) -> Step {
         let chain = moment.chain;
         let last = |write: Write| Step::Last(write.into(), None);
-        let step = self.rules.iter().find_map(|rule| match rule {
+        let step = self.rules().iter().find_map(|rule| match rule {
             Rule::StopsAllMining => Some(last(Write::Cheat(stop_of_one_mode(chain)))),
             Rule::ResumesMining
-                if moment.earlier.len() == 1 && !self.rules.contains(&Rule::ThenMinesPool) =>
+                if moment.earlier.len() == 1 && !self.rules().contains(&Rule::ThenMinesPool) =>
             {
                 Some(Step::Partial(mine(1).into()))
             }
@@ -166,8 +162,8 @@ impl RuledCommand {
     }
 
     /// Chooses the interval and the first timestamp of a command that mines.
-    fn time_blocks(&self, command: &mut Command, moment: Moment<'_>) -> Result<(), Rejection> {
-        let Command::Write(
+    fn time_blocks(&self, command: &mut Self, moment: Moment<'_>) -> Result<(), Rejection> {
+        let Action::Write(
             Write::Mine {
                 count,
                 interval_seconds,
@@ -178,12 +174,12 @@ impl RuledCommand {
                 interval_seconds,
                 timestamp,
             },
-        ) = command
+        ) = &mut command.action
         else {
             return Ok(());
         };
         let settings = moment.chain.settings();
-        if self.rules.contains(&Rule::FirstBlockAtOnce) {
+        if self.rules().contains(&Rule::FirstBlockAtOnce) {
             *interval_seconds = (*count > 1).then_some(interval_seconds.unwrap_or(1));
             if *count > 1 && settings.next_block_timestamp.is_none() {
                 *timestamp = Some(moment.chain.mining_timestamp(moment.now_ms)?);
@@ -196,9 +192,9 @@ impl RuledCommand {
 }
 
 fn cheats_of(command: &mut Command) -> &mut [Cheat] {
-    match command {
-        Command::Write(Write::Cheat(cheat)) => std::slice::from_mut(cheat),
-        Command::Extension(Extension::AccountCheats(cheats)) => cheats,
+    match &mut command.action {
+        Action::Write(Write::Cheat(cheat)) => std::slice::from_mut(cheat),
+        Action::Extension(Extension::AccountCheats(cheats)) => cheats,
         _ => &mut [],
     }
 }

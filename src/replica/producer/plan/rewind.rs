@@ -1,6 +1,6 @@
 //! Plans rollbacks and reorgs.
 
-use super::{Leader, Proposal, Refusal, admission::sign, single::Planned};
+use super::{Leader, Proposal, Refusal, admission::sign};
 use crate::router::prepare::{Estimator, estimate, sender_of};
 use alloy::{consensus::Transaction as _, rpc::types::TransactionRequest};
 use praline_chain::{
@@ -8,7 +8,7 @@ use praline_chain::{
     archive::StoreError,
     block::ProposedBlock,
     cancel::CancelFlag,
-    command::{Body, Extension, Outcome, ReorgTransaction},
+    command::{Body, Extension, ReorgTransaction},
     evm::{call::Precision, time_limit::TimeLimit},
     history::History,
     pending::PendingBlock,
@@ -42,17 +42,7 @@ pub(super) fn reorg(
     Ok(Extension::Reorg(blocks).into())
 }
 
-/// Replaces the newest blocks that are not final by blocks with the same transactions.
-pub(super) fn remine(leader: &Leader<'_>, depth: u64, earlier: bool) -> Planned {
-    let last = leader.chain.head().header.number;
-    let depth = depth.min(last - leader.chain.finalized_number());
-    let transactions = moved(last, depth, earlier, leader.history()?)?;
-    let first = last - (depth - 1);
-    let proposal = reorg(leader, depth, &transactions)?;
-    Ok((proposal, Some(Outcome::Mined { first, last })))
-}
-
-/// Builds such blocks for a chaos URL.
+/// Builds blocks with the same transactions, in place of the newest ones that are not final.
 pub(super) fn moved_blocks(
     leader: &Leader<'_>,
     history: &dyn History,

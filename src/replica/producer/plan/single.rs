@@ -6,7 +6,7 @@ use praline_chain::{
     Chain, ForkBase, Rejection,
     catalogue::CatalogueChange,
     chaos::ChaosStep,
-    command::{Body, Cheat, Command, Extension, Outcome, Rule, StartStep, Write},
+    command::{Action, Body, Cheat, Command, Extension, Outcome, StartStep, Write},
     facts::Facts,
     import::ImportedBlock,
     load::LoadPart,
@@ -16,6 +16,8 @@ use praline_chain::{
 };
 use praline_types::{RequestId, task::block_in_place};
 use std::sync::Arc;
+
+const HAS_OWN_TASK: &str = "this write has a task of its own, so this is a bug in Praline";
 
 /// An entry, and the outcome for its request unless that is what applying the entry gives.
 pub(super) type Planned = Result<(Proposal, Option<Outcome>), Refusal>;
@@ -38,7 +40,7 @@ impl Task for Single {
         let Some(command) = &self.command else {
             return Ok(Decision::Done);
         };
-        let (mut proposal, outcome) = plan(leader, self.request, command, &[])?;
+        let (mut proposal, outcome) = plan(leader, self.request, command)?;
         if proposal.answers.is_empty() {
             proposal = proposal.completing(self.request, outcome);
         }
@@ -47,9 +49,9 @@ impl Task for Single {
     }
 
     fn passes_chaos(&self) -> bool {
-        match self.command.as_deref() {
-            Some(Command::Write(Write::Facts(_) | Write::Fork { .. })) => true,
-            Some(Command::Extension(Extension::Chaos(step))) => {
+        match self.command.as_ref().map(|command| &command.action) {
+            Some(Action::Write(Write::Facts(_) | Write::Fork { .. })) => true,
+            Some(Action::Extension(Extension::Chaos(step))) => {
                 !matches!(step, ChaosStep::Send { .. })
             }
             _ => false,
@@ -57,16 +59,19 @@ impl Task for Single {
     }
 }
 
-fn plan(leader: &mut Leader<'_>, request: RequestId, command: &Command, rules: &[Rule]) -> Planned {
-    let write = match command {
-        Command::Write(write) => write,
-        Command::Extension(Extension::Ruled(ruled)) => {
-            return plan(leader, request, &ruled.plain(), command.rules());
+fn plan(leader: &mut Leader<'_>, request: RequestId, command: &Command) -> Planned {
+    let write = match &command.action {
+        Action::Write(write) => write,
+        Action::Extension(Extension::Chaos(ChaosStep::Send { url, write, blocks })) => {
+            return chaos::delay(leader, *url, write, command.rules(), *blocks);
         }
-        Command::Extension(Extension::Chaos(ChaosStep::Send { url, write, blocks })) => {
-            return chaos::delay(leader, *url, write, rules, *blocks);
+        Action::Extension(other) => return extension(leader, other),
+        Action::Memo(memo) => {
+            let mut proposal = Proposal::empty();
+            proposal.answers = praline_chain::memo::answers(request, memo);
+            return Ok((proposal, None));
         }
-        Command::Extension(other) => return extension(leader, request, other),
+        Action::Intent(_) => return Err(Refusal::invalid(HAS_OWN_TASK)),
     };
     check_first_data(leader.chain, request, write)?;
     let proposal = match write {
@@ -77,7 +82,7 @@ fn plan(leader: &mut Leader<'_>, request: RequestId, command: &Command, rules: &
             depth,
             transactions,
         } => rewind::reorg(leader, *depth, transactions)?,
-        Write::Remine { depth, earlier } => return rewind::remine(leader, *depth, *earlier),
+        Write::Retired => return Err(Refusal::invalid("no member sends this write")),
         Write::Load(part) | Write::LoadFirst { part, .. } => load(leader, part)?,
         Write::Fork { base, .. } => fork(leader, base)?,
         Write::Start(step) => start_step(leader, request, step)?,
@@ -89,15 +94,12 @@ fn plan(leader: &mut Leader<'_>, request: RequestId, command: &Command, rules: &
         | Write::Unsigned(_)
         | Write::Permitted { .. }
         | Write::Mine { .. }
-        | Write::MineRange { .. } => {
-            let reason = "this write has a task of its own, so this is a bug in Praline";
-            return Err(Refusal::invalid(reason));
-        }
+        | Write::MineRange { .. } => return Err(Refusal::invalid(HAS_OWN_TASK)),
     };
     Ok((proposal, None))
 }
 
-fn extension(leader: &Leader<'_>, request: RequestId, extension: &Extension) -> Planned {
+fn extension(leader: &Leader<'_>, extension: &Extension) -> Planned {
     // Pruning reads the archive, and nodes fetch facts for their applied chain.
     if let Extension::Prune { .. } | Extension::Refresh(_) | Extension::RefreshOnward(_) = extension
     {
@@ -114,11 +116,6 @@ fn extension(leader: &Leader<'_>, request: RequestId, extension: &Extension) -> 
     }
 
     let outcome = match extension {
-        Extension::Memo(memo) => {
-            let mut proposal = Proposal::empty();
-            proposal.answers = praline_chain::memo::answers(request, memo);
-            return Ok((proposal, None));
-        }
         // Of two clients that delete a chain at once, only one has found it.
         Extension::Catalogue(change) if let CatalogueChange::Delete(number) = **change => {
             Outcome::Flag(leader.chain.catalogue().get(number).is_some())

@@ -132,7 +132,6 @@ pub(in crate::producer) fn executes_much(leader: &Leader<'_>, batch: &[Submissio
             Write::Mine { .. }
             | Write::MineRange { .. }
             | Write::Reorg { .. }
-            | Write::Remine { .. }
             | Write::Import(_)
             | Write::Replay,
         ) => u64::MAX,

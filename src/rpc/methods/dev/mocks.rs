@@ -10,7 +10,7 @@ use crate::{
 };
 use alloy::primitives::{Address, Bytes};
 use praline_chain::{
-    command::{Extension, Intent},
+    command::{Command, Extension, Intent},
     mocks::{Mock, MockChange, mocks_at},
 };
 use praline_types::memory::check_held;
@@ -43,8 +43,8 @@ async fn mock_revert(call: Call, address: Address, prefix: Bytes, output: Bytes)
 /// Without an address, clears all mocks.
 async fn clear(call: Call, address: Option<Address>) -> RpcResult {
     call.write(match address {
-        Some(address) => Extension::Mocks(MockChange::Clear(vec![address])),
-        None => Extension::Intent(Intent::ClearMocks),
+        Some(address) => Command::from(Extension::Mocks(MockChange::Clear(vec![address]))),
+        None => Intent::ClearMocks.into(),
     })
     .await?;
     Ok(call.nothing())

@@ -115,8 +115,7 @@ async fn rollback(call: Call, depth: Option<Number<u64>>) -> RpcResult {
 
 /// Removes the blocks after `number`.
 async fn set_head(call: Call, Number(number): Number<u64>) -> RpcResult {
-    call.write(Extension::Intent(Intent::SetHead(number)))
-        .await?;
+    call.write(Intent::SetHead(number)).await?;
     Ok(Json::null())
 }
 

@@ -11,7 +11,7 @@ use crate::{
 };
 use praline_chain::{
     DROP_SNAPSHOTS, SNAPSHOTS_MAX,
-    command::{Cheat, Extension, Intent, Outcome},
+    command::{Cheat, Intent, Outcome},
 };
 
 pub(super) const METHODS: &[Method] = methods![
@@ -23,7 +23,7 @@ pub(super) const METHODS: &[Method] = methods![
 async fn snapshot(call: Call) -> RpcResult {
     let count = call.backend.local().snapshot_count();
     call.node
-        .limits
+        .limits()
         .snapshots(call.group())
         .check(count + 1, "snapshots")
         .map_err(|exceeded| exceeded.advising(DROP_SNAPSHOTS))?;
@@ -69,8 +69,5 @@ async fn drop_snapshot(
     } else {
         (id, id)
     };
-    flag(
-        call.write(Extension::Intent(Intent::DropSnapshots(first, last)))
-            .await?,
-    )
+    flag(call.write(Intent::DropSnapshots(first, last)).await?)
 }

@@ -78,10 +78,6 @@ pub(super) fn write(chain: &Chain, which: RareWrite, value: u64) -> Option<Write
             slots_in_an_epoch: Some(small % 4),
             halted: Some(small > 800),
         }),
-        RareWrite::Remine => Write::Remine {
-            depth: 1 + value % 3,
-            earlier: small < 500,
-        },
     })
 }
 

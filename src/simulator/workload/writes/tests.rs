@@ -67,11 +67,11 @@ fn rare_name(write: &Write) -> Option<&'static str> {
         Write::Cheat(Cheat::SetMixedMining { .. }) => Some("mixed mining"),
         Write::Cheat(Cheat::SetPriceBump { .. }) => Some("price bump"),
         Write::Cheat(Cheat::SetFinality { .. }) => Some("finality"),
-        Write::Remine { .. } => Some("remine"),
         // A node sends facts and start-up steps by itself. The other writes have their own operations.
         Write::Facts(_)
         | Write::Start(_)
         | Write::Token(_)
+        | Write::Retired
         | Write::Transaction(_)
         | Write::Unsigned(_)
         | Write::Mine { .. }
@@ -92,5 +92,5 @@ fn every_other_write_is_a_rare_one() {
         .iter()
         .filter_map(|which| rare::write(&chain, *which, 1));
     let names: BTreeSet<_> = writes.filter_map(|write| rare_name(&write)).collect();
-    assert_eq!(names.len(), 7, "{names:?}");
+    assert_eq!(names.len(), 6, "{names:?}");
 }

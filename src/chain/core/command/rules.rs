@@ -4,8 +4,7 @@
 //! So it sends the plain command with its rules, and the leader applies them to the very chain that
 //! the command changes. The log has only the results, so no rule is ever stored.
 
-use super::{Cheat, Command, Conditions, Extension, Write};
-use crate::chaos::ChaosStep;
+use super::Conditions;
 use alloy::primitives::B256;
 use serde::{Deserialize, Serialize};
 
@@ -89,75 +88,5 @@ impl SendRule {
     /// Returns whether this is one of `rules`.
     pub fn is_in(self, rules: &[Rule]) -> bool {
         rules.contains(&Rule::Send(self))
-    }
-}
-
-/// A command with its rules.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RuledCommand {
-    pub(super) subject: Subject,
-    pub(super) rules: Vec<Rule>,
-}
-
-/// The commands that can have rules. A [`Command`] here would let messages nest without an end.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) enum Subject {
-    Write(Write),
-    AccountCheats(Vec<Cheat>),
-    Chaos(ChaosStep),
-}
-
-impl RuledCommand {
-    /// Returns the command without its rules.
-    pub fn plain(&self) -> Command {
-        match self.subject.clone() {
-            Subject::Write(write) => write.into(),
-            Subject::AccountCheats(cheats) => Extension::AccountCheats(cheats).into(),
-            Subject::Chaos(step) => Extension::Chaos(step).into(),
-        }
-    }
-}
-
-impl Command {
-    /// Adds rules to a plain command. Rules that cannot concern its kind are left out.
-    pub fn with_rules(mut self, mut rules: Vec<Rule>) -> Self {
-        if self.transaction_mut().is_none() {
-            rules.retain(|rule| !matches!(rule, Rule::Send(_)));
-        }
-        let subject = match self {
-            _ if rules.is_empty() => return self,
-            Self::Write(write) => Subject::Write(write),
-            Self::Extension(Extension::AccountCheats(cheats)) => Subject::AccountCheats(cheats),
-            Self::Extension(Extension::Chaos(step)) => Subject::Chaos(step),
-            Self::Extension(_) => return self,
-        };
-        Extension::Ruled(Box::new(RuledCommand { subject, rules })).into()
-    }
-
-    /// Returns the command's rules.
-    pub fn rules(&self) -> &[Rule] {
-        match self {
-            Self::Extension(Extension::Ruled(ruled)) => &ruled.rules,
-            _ => &[],
-        }
-    }
-
-    /// Returns a copy of the command without its rules.
-    pub fn without_rules(&self) -> Self {
-        match self {
-            Self::Extension(Extension::Ruled(ruled)) => ruled.plain(),
-            plain => plain.clone(),
-        }
-    }
-
-    /// Returns the transaction that a plain command sends, at once or through a chaos URL.
-    pub fn transaction_mut(&mut self) -> Option<&mut Write> {
-        match self {
-            Self::Write(
-                write @ (Write::Transaction(_) | Write::Unsigned(_) | Write::Permitted { .. }),
-            ) => Some(write),
-            Self::Extension(Extension::Chaos(ChaosStep::Send { write, .. })) => Some(write),
-            _ => None,
-        }
     }
 }
