@@ -1,6 +1,7 @@
 //! Assembles a member from its storage, its chain, the consensus and the replica.
 //!
-//! Native nodes, the simulator and browser tabs use it with their own runtime, storage and transport:
+//! Native nodes, the simulator and browser tabs all pass [`MemberSettings`] to it, with their own
+//! runtime, storage and transport:
 //!
 //! ```text
 //! OpenedMember::open   reads the stored chain, the log, and the record of the member's cluster
@@ -11,25 +12,22 @@
 //! *Invariant.* The log is read before the consensus starts. Afterwards a lost log would look like a purged one.
 
 use crate::{
-    EventSink, Prepared, RaftLog, Replica, ReplicaConfig, StartError, environment::Environment,
-    prepare,
+    EventSink, MemberParts, MemberSettings, MembersChange, Prepared, RaftLog, Replica, StartError,
+    members::follow::follow_members, prepare,
 };
 use alloy::primitives::Bytes;
 use futures::future::BoxFuture;
 use openraft::AsyncRuntime;
-use praline_chain::{
-    archive::{Archive, Store},
-    spec::ChainSpec,
-};
+use praline_chain::archive::{Archive, Store};
 use praline_consensus::{
-    Application, BACKUP_SUPERSEDED, ClusterId, ClusterRecord, Consensus, ConsensusConfig,
-    ConsensusError, ConsensusParts, MemoryLog, MessageKind, PeerService, PriorState,
-    RecoveryMarker, SnapshotSpool, TimedCalls, Transport, Workers,
+    Application, BACKUP_SUPERSEDED, ClusterId, ClusterRecord, Consensus, ConsensusError,
+    ConsensusParts, MemoryLog, MessageKind, PeerService, PriorState, RecoveryMarker, SnapshotSpool,
+    TimedCalls, Transport, Workers,
     disk::{AnyLog, DiskLog, LogError},
     has_gap_after_state, is_mixed, is_superseded, recreate_restored_log,
 };
-use praline_types::{Member, MemberId};
-use std::{collections::BTreeMap, error::Error, io, sync::Arc};
+use praline_types::MemberId;
+use std::{error::Error, io, sync::Arc};
 
 /// The error of a member's start.
 #[derive(Debug, thiserror::Error)]
@@ -86,6 +84,7 @@ pub trait MemberStorage<RT: AsyncRuntime>: Send + Sync + 'static {
 #[derive(derive_more::Debug)]
 #[debug("OpenedMember(prepared: {:?}, prior: {:?})", prepared, prior)]
 pub struct OpenedMember<RT: AsyncRuntime> {
+    settings: Arc<MemberSettings>,
     storage: Arc<dyn MemberStorage<RT>>,
     archive: Arc<Archive>,
     prepared: Prepared,
@@ -95,14 +94,8 @@ pub struct OpenedMember<RT: AsyncRuntime> {
 
 /// The parts of a member's consensus that depend on its environment.
 #[derive(derive_more::Debug)]
-#[debug("ConsensusSetup(config: {:?}, id: {:?})", config, id)]
+#[debug("ConsensusSetup")]
 pub struct ConsensusSetup {
-    /// Timing and limits.
-    pub config: ConsensusConfig,
-    /// The id of this member.
-    pub id: MemberId,
-    /// All members of the config.
-    pub members: BTreeMap<MemberId, Member>,
     /// The connections to the other members.
     pub transport: Arc<dyn Transport>,
     /// The record of the cluster's id.
@@ -115,6 +108,7 @@ pub struct ConsensusSetup {
 #[derive(derive_more::Debug)]
 #[debug("StartedMember(consensus: {:?})", consensus)]
 pub struct StartedMember<RT: AsyncRuntime> {
+    settings: Arc<MemberSettings>,
     consensus: Consensus<RT>,
     log: Option<DiskLog<RT>>,
     archive: Arc<Archive>,
@@ -136,22 +130,26 @@ pub struct RunningMember<RT: AsyncRuntime> {
 }
 
 impl<RT: AsyncRuntime> OpenedMember<RT> {
-    /// Opens a member's storage. A new member begins with the genesis of `spec`.
+    /// Opens a member's storage, or begins a new chain in it.
     pub async fn open(
+        settings: Arc<MemberSettings>,
         storage: Arc<dyn MemberStorage<RT>>,
-        spec: Arc<ChainSpec>,
         events: EventSink,
-        is_alone: bool,
     ) -> Result<Self, AssembleError> {
         discard_backup(&*storage).await?;
         let archive = Arc::new(Archive::new(storage.open_chain()?));
+        let mut spec = Arc::clone(&settings.spec);
+        Arc::make_mut(&mut spec).local = settings.local;
         let prepared = prepare(spec, Arc::clone(&archive), events)?;
+        prepared.configure(&settings);
         // This check comes before any change of the log, which may be intact and belong to this cluster.
         if is_mixed(storage.cluster()?, prepared.applied_state()) {
             return Err(ConsensusError::Mixed.into());
         }
+        let is_alone = settings.members.len() == 1;
         let (log, prior) = open_log(&*storage, &prepared, is_alone).await?;
         Ok(Self {
+            settings,
             storage,
             archive,
             prepared,
@@ -198,9 +196,9 @@ impl<RT: AsyncRuntime> OpenedMember<RT> {
         let transport = Arc::clone(&setup.transport);
         let in_memory = || AnyLog::Memory(MemoryLog::default());
         let parts = ConsensusParts {
-            config: setup.config,
-            id: setup.id,
-            members: setup.members,
+            config: self.settings.consensus.clone(),
+            id: self.settings.id,
+            members: self.settings.members.clone(),
             log: self.log.clone().map_or_else(in_memory, AnyLog::Disk),
             transport: setup.transport,
             spool: self.storage.spool()?,
@@ -211,6 +209,7 @@ impl<RT: AsyncRuntime> OpenedMember<RT> {
         };
         let consensus = start_raft(parts).await?;
         Ok(StartedMember {
+            settings: self.settings,
             consensus,
             log: self.log,
             archive: self.archive,
@@ -221,20 +220,18 @@ impl<RT: AsyncRuntime> OpenedMember<RT> {
 }
 
 impl<RT: AsyncRuntime> StartedMember<RT> {
-    /// Returns the consensus.
-    pub fn consensus(&self) -> &Consensus<RT> {
-        &self.consensus
-    }
-
-    /// Starts the replica, which serves clients and other members.
+    /// Starts the replica, which serves clients and other members. `on_change` gets each change of
+    /// the members.
     pub fn run(
         self,
-        config: ReplicaConfig,
-        environment: &Arc<dyn Environment>,
+        parts: MemberParts,
+        on_change: impl Fn(MembersChange) + Send + Sync + 'static,
     ) -> RunningMember<RT> {
+        let settings = Arc::clone(&self.settings);
+        follow_members(&self.consensus, settings, &parts.environment, on_change);
         let peers = TimedCalls::<RT>::new(Arc::clone(&self.transport));
         let log = RaftLog::new(self.consensus.clone(), Arc::new(peers));
-        let replica = self.prepared.start(config, Arc::new(log), environment);
+        let replica = self.prepared.start(self.settings, Arc::new(log), parts);
         let service = Arc::new(PeerRequests(replica.clone()));
         self.transport
             .serve(MessageKind::Application, Some(service));

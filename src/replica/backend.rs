@@ -2,38 +2,28 @@
 
 pub(crate) mod interface;
 mod policy;
+mod services;
 
 use crate::{
     api::{Backend, ClusterStatus, ReadError, WriteError},
-    branch::{BranchError, BranchPoint},
-    certificate::{
-        Certificate,
-        collect::{CertificateError, CertifierContext},
-    },
-    chains::Chains,
     config::Reads,
     log::LogStatus,
-    peers::Peers,
     read_index::unavailable,
-    shared::EventHook,
-    start::{COPY_PAUSE, Replica},
-    upstream::{ForkTarget, Upstream, UpstreamError},
+    start::Replica,
+    upstream::ForkTarget,
 };
-use alloy::primitives::B256;
 use futures::future::BoxFuture;
 use praline_chain::{
     Chain,
     archive::Archive,
-    block::BlockRecord,
     command::{Command, Intent, Outcome},
     facts::{Certainty, FactKey},
     refresh::RefreshReport,
 };
-use praline_consensus::{MemberChange, Membership, MembershipError};
-use praline_types::{Member, MemberId, MemberStatus, RequestId, Role};
+use praline_consensus::Membership;
+use praline_types::{MemberId, MemberStatus, RequestId, Role};
 use std::{
-    collections::BTreeMap,
-    sync::{Arc, Weak, atomic::Ordering},
+    sync::{Arc, atomic::Ordering},
     time::Duration,
 };
 
@@ -99,15 +89,6 @@ impl Replica {
             .then(|| "this node leads, but no majority has confirmed it lately".to_owned())
     }
 
-    /// Returns the members whose signatures count.
-    fn voters(&self) -> BTreeMap<MemberId, Member> {
-        let members = self.status().members.into_iter();
-        members
-            .filter(|status| status.role != Some(Role::Learner))
-            .map(|status| (status.id, status.member))
-            .collect()
-    }
-
     fn member_status(
         &self,
         id: MemberId,
@@ -145,46 +126,6 @@ impl Backend for Replica {
         Box::pin(self.commit(command, request))
     }
 
-    fn peers(&self) -> Option<Peers> {
-        let (members, shared) = (self.0.members.clone(), Arc::clone(&self.0.shared));
-        let contact = Arc::clone(shared.contact.get()?);
-        Some(Peers {
-            members,
-            contact,
-            shared,
-        })
-    }
-
-    fn memory_shortage(&self) -> Option<String> {
-        self.0.shared.memory_shortage(&*self.0.environment)
-    }
-
-    fn warnings(&self) -> Vec<String> {
-        let shared = &self.0.shared;
-        let clocks = shared
-            .contact
-            .get()
-            .into_iter()
-            .flat_map(|contact| contact.clock_warnings().into_values());
-        let mut pruning = Vec::from_iter(shared.pruning_warning.lock().clone());
-        pruning.extend(
-            shared
-                .chains
-                .iter()
-                .flat_map(|chains| chains.pruning_warnings()),
-        );
-        clocks
-            .chain(pruning.into_iter().filter(|_| self.0.log.view().leads()))
-            .chain(shared.chains.iter().flat_map(|set| set.shortages(shared)))
-            .chain(
-                self.0
-                    .environment
-                    .memory()
-                    .and_then(|memory| memory.warning()),
-            )
-            .collect()
-    }
-
     fn read(&self) -> BoxFuture<'_, Result<Arc<Chain>, ReadError>> {
         Box::pin(async move {
             self.0.router.mine_missed().await;
@@ -207,10 +148,6 @@ impl Backend for Replica {
 
     fn archive(&self) -> &Arc<Archive> {
         &self.0.shared.archive
-    }
-
-    fn cluster_id(&self) -> Option<B256> {
-        self.0.log.cluster_id()
     }
 
     fn status(&self) -> ClusterStatus {
@@ -250,30 +187,6 @@ impl Backend for Replica {
         }
     }
 
-    fn certificate(
-        &self,
-        block: Arc<BlockRecord>,
-    ) -> BoxFuture<'_, Result<Arc<Certificate>, CertificateError>> {
-        let inner = &self.0;
-        Box::pin(async move {
-            let around = CertifierContext {
-                log: &*inner.log,
-                environment: &*inner.environment,
-                archive: &inner.shared.archive,
-                voters: self.voters(),
-                limit_ms: inner.config.timeout_ms,
-            };
-            inner.router.certifier.certificate(&block, around).await
-        })
-    }
-
-    fn change_members(
-        &self,
-        change: MemberChange,
-    ) -> BoxFuture<'_, Result<MemberId, MembershipError>> {
-        Box::pin(self.0.members.change(change))
-    }
-
     fn fetch_facts(
         &self,
         keys: Vec<FactKey>,
@@ -282,96 +195,25 @@ impl Backend for Replica {
         Box::pin(self.0.router.fetch_facts(keys, certainty))
     }
 
-    fn fork(&self, target: ForkTarget) -> BoxFuture<'_, Result<(), WriteError>> {
-        Box::pin(self.0.router.fork(target, None))
-    }
-
-    fn fork_once(
+    fn fork(
         &self,
         target: ForkTarget,
-        request: RequestId,
+        request: Option<RequestId>,
     ) -> BoxFuture<'_, Result<(), WriteError>> {
-        Box::pin(self.0.router.fork(target, Some(request)))
-    }
-
-    fn refresh_once(
-        &self,
-        block: Option<String>,
-        request: RequestId,
-    ) -> BoxFuture<'_, Result<RefreshReport, WriteError>> {
-        Box::pin(self.0.router.refresh(block, false, Some(request)))
-    }
-
-    fn call_upstream(
-        &self,
-        method: String,
-        params: String,
-    ) -> BoxFuture<'_, Result<String, UpstreamError>> {
-        Box::pin(self.0.router.fetcher.call(method, params))
-    }
-
-    fn set_upstream_url(&self, url: String) -> BoxFuture<'_, Result<(), UpstreamError>> {
-        Box::pin(async move {
-            self.0.router.check_url_change()?;
-            self.0.router.fetcher.set_url(url).await
-        })
-    }
-
-    fn add_chaos_url(&self, number: u64, url: Weak<dyn crate::chaos::ChaosUrl>) {
-        self.0.shared.chaos_urls.add(number, url);
-    }
-
-    fn upstream(&self) -> Option<Arc<dyn Upstream>> {
-        self.0.router.fetcher.own.get().cloned()
-    }
-
-    fn branch_point(&self) -> BoxFuture<'_, Result<BranchPoint, BranchError>> {
-        Box::pin(async move {
-            self.read().await?;
-            loop {
-                if let Some(point) = self.try_point()? {
-                    return Ok(point);
-                }
-                self.0.environment.sleep(COPY_PAUSE).await;
-            }
-        })
-    }
-
-    fn chains(&self) -> Option<Chains> {
-        Chains::of(self)
+        Box::pin(self.0.router.fork(target, request))
     }
 
     fn refresh(
         &self,
         block: Option<String>,
         is_dry: bool,
+        request: Option<RequestId>,
     ) -> BoxFuture<'_, Result<RefreshReport, WriteError>> {
-        Box::pin(self.0.router.refresh(block, is_dry, None))
+        Box::pin(self.0.router.refresh(block, is_dry, request))
     }
 
-    fn observe(&self, observer: Weak<dyn crate::observer::Observer>) {
-        self.0.shared.observed.set(observer);
-    }
-
-    fn watch_failures(&self) -> Option<Arc<crate::failure_watch::FailureWatch>> {
-        Some(self.0.shared.failure_watches.begin())
-    }
-
-    fn ask_observer(
-        &self,
-        member: MemberId,
-        message: String,
-        limit: Duration,
-    ) -> BoxFuture<'_, Option<String>> {
-        Box::pin(self.0.router.ask_observer(member, message, limit))
-    }
-
-    fn after_each_event(&self, hook: EventHook) {
-        self.0.shared.hooks.write().push(hook);
-    }
-
-    fn kept_history(&self) -> praline_chain::pruning::KeepHistory {
-        self.0.shared.kept_history()
+    fn member(&self) -> Option<&Replica> {
+        Some(self)
     }
 
     fn now_ms(&self) -> u64 {

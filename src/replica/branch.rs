@@ -10,9 +10,9 @@ mod log;
 mod memory;
 
 use super::{
-    EventSink, Replica, ReplicaConfig,
+    EventSink, MemberParts, MemberSettings, Replica,
     api::{ReadError, WriteError},
-    environment::{BranchEnvironment, Environment},
+    environment::BranchEnvironment,
     router::Router,
     shared::Shared,
     snapshot::StoredChain,
@@ -67,7 +67,7 @@ pub struct BranchPoint {
     pub(super) positions: Positions,
     pub(super) archive: Arc<Archive>,
     /// The config of a cluster with this member only.
-    pub(super) config: ReplicaConfig,
+    pub(super) config: Arc<MemberSettings>,
     /// The router of the main chain, which reaches the upstream network.
     pub(super) main: Arc<Router>,
     /// The memory that it shares with branches.
@@ -87,14 +87,14 @@ impl Replica {
     pub(crate) fn point(&self, unchanged: &MutexGuard<'_, ()>) -> Result<BranchPoint, StoreError> {
         let inner = &self.0;
         let (chain, positions, archive) = inner.shared.copy(unchanged)?;
-        let mut config = inner.config.clone();
+        let mut config = MemberSettings::clone(&inner.config);
         config.members.retain(|id, _| *id == inner.config.id);
         let (main, branch) = (inner.router.main.clone(), inner.shared.branch.as_ref());
         Ok(BranchPoint {
             chain: Arc::new(chain.without_chaos()),
             positions,
             archive: Arc::new(archive),
-            config,
+            config: Arc::new(config),
             main: main.unwrap_or_else(|| Arc::new(inner.router.clone())),
             parts: branch.map_or_default(|branch| branch.account.lend()),
         })
@@ -160,17 +160,17 @@ impl BranchPoint {
         };
         let account = Arc::clone(&handle.account);
         let log = BranchLog::new(self.config.id, last, prepared.applier(), account);
-        let environment: Arc<dyn Environment> = Arc::new(BranchEnvironment {
+        let parts = MemberParts::new(Arc::new(BranchEnvironment {
             node: Arc::clone(&self.main.environment),
-        });
-        let (config, beside) = (self.config.clone(), Beside::Branch(&self.main));
-        let replica = prepared.start_beside(config, Arc::new(log), &environment, beside);
+        }));
+        let config = Arc::clone(&self.config);
+        let replica =
+            prepared.start_beside(config, Arc::new(log), parts, Beside::Branch(&self.main));
         Ok((replica, handle))
     }
 
     /// Returns the point `depth` blocks earlier; see [`Chain::rewound`].
-    #[allow(clippy::unused_async)] // the signature is released
-    pub async fn earlier(&self, depth: u64) -> Result<Self, BranchError> {
+    pub fn earlier(&self, depth: u64) -> Result<Self, BranchError> {
         block_in_place(|| {
             let (chain, changes) = self.chain.rewound(depth, &*self.archive)?;
             let (chain, archive) = (Arc::new(chain), self.archive.branch()?);

@@ -1,13 +1,21 @@
-//! Defines the settings of a replica, and of its named chains.
+//! Defines what a member is built from: its settings, and the parts that its host provides.
 
-use crate::upstream::Upstream;
-use praline_chain::pruning::KeepHistory;
-use praline_consensus::Membership;
+use crate::{
+    certificate::collect::Sign, environment::Environment, siblings::Siblings, upstream::Upstream,
+};
+use alloy::primitives::B256;
+use praline_chain::{
+    limits::NodeLimits,
+    pruning::KeepHistory,
+    spec::{ChainSpec, LocalOptions},
+};
+use praline_consensus::{ConsensusConfig, Membership};
 use praline_types::{Member, MemberId};
+use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, sync::Arc};
 
 /// The consistency of reads.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Reads {
     /// Every read sees everything acknowledged before it.
@@ -17,22 +25,85 @@ pub enum Reads {
     Local,
 }
 
-/// The settings of a replica.
-#[derive(Clone, Debug)]
-pub struct ReplicaConfig {
-    /// The id of this node.
+/// The settings of a member. A browser tab receives them as JSON.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct MemberSettings {
+    /// The id of this member.
     pub id: MemberId,
     /// The members of the config, by id. They apply until the log has a membership, and give the addresses.
     pub members: BTreeMap<MemberId, Member>,
+    /// The digest of what all members' configs share, which certificates name.
+    pub config_id: B256,
+    /// The chain spec with which the chain has begun.
+    pub spec: Arc<ChainSpec>,
+    /// What the chain needs to know of this member. It replaces the spec's own field.
+    pub local: LocalOptions,
+    /// The timing and the limits of Raft.
+    pub consensus: ConsensusConfig,
     /// The time limit of writes and reads.
     pub timeout_ms: u64,
     /// The consistency of reads.
     pub reads: Reads,
-    /// The limits on what this node executes and admits.
-    pub limits: Arc<praline_chain::limits::NodeLimits>,
+    /// The limits on what this member executes and admits.
+    pub limits: Arc<NodeLimits>,
+    /// Whether the main chain allows for clients that remember an earlier one.
+    pub keeps_wallets: bool,
+    /// The history that this member keeps as the leader, if that is not the cluster's setting.
+    #[serde(skip)]
+    pub keep: Option<KeepHistory>,
+    /// `None` if the member only applies the entries of named chains, and does not serve them.
+    #[serde(skip)]
+    pub chains: Option<ChainSettings>,
 }
 
-impl ReplicaConfig {
+/// What a member gets from the program that runs it.
+#[derive(Clone, derive_more::Debug)]
+#[debug("MemberParts")]
+pub struct MemberParts {
+    /// The clock, randomness and tasks.
+    pub environment: Arc<dyn Environment>,
+    /// Signs certificates with the member's key, which the replica never holds.
+    pub sign: Option<Sign>,
+    /// The connection to the network that the main chain may fork.
+    pub upstream: Option<Arc<dyn Upstream>>,
+    /// The networks that named chains may fork, by name.
+    pub networks: BTreeMap<String, Arc<dyn Upstream>>,
+    /// The members of this process, which share equal states and read without a change of task.
+    pub siblings: Option<Siblings>,
+}
+
+impl MemberParts {
+    /// Returns the parts of a member without a key, networks or siblings.
+    pub fn new(environment: Arc<dyn Environment>) -> Self {
+        Self {
+            environment,
+            sign: None,
+            upstream: None,
+            networks: BTreeMap::new(),
+            siblings: None,
+        }
+    }
+}
+
+impl MemberSettings {
+    /// Returns the default settings for a member of a chain.
+    pub fn new(id: MemberId, members: BTreeMap<MemberId, Member>, spec: Arc<ChainSpec>) -> Self {
+        Self {
+            id,
+            members,
+            config_id: B256::ZERO,
+            local: spec.local,
+            spec,
+            consensus: ConsensusConfig::default(),
+            timeout_ms: 5_000,
+            reads: Reads::default(),
+            limits: Arc::default(),
+            keeps_wallets: false,
+            keep: None,
+            chains: None,
+        }
+    }
+
     pub(crate) fn membership(&self) -> Membership {
         Membership {
             members: self.members.clone(),
@@ -55,11 +126,14 @@ impl ReplicaConfig {
     }
 }
 
-/// The settings for named chains. The networks and the idle time are the member's; the log overrides the others.
+/// The settings for named chains. The log overrides those that are the cluster's.
 #[derive(Clone, Debug)]
 pub struct ChainSettings {
-    /// The networks that chains may fork, by name.
-    pub networks: BTreeMap<String, Arc<dyn Upstream>>,
+    /// The memory for the chains that are awake.
+    pub memory_bytes_max: u64,
+    /// Whether the store is in memory. It then gets as much memory again, unless the log has a
+    /// limit.
+    pub is_store_in_memory: bool,
     /// The chains of the config, which neither sleep nor end. Each may keep another history than the main chain.
     pub configured: BTreeMap<String, Option<KeepHistory>>,
     /// The number of chains in the cluster.
@@ -77,7 +151,8 @@ pub struct ChainSettings {
 impl Default for ChainSettings {
     fn default() -> Self {
         Self {
-            networks: BTreeMap::new(),
+            memory_bytes_max: u64::MAX,
+            is_store_in_memory: false,
             configured: BTreeMap::new(),
             count_max: 1_024,
             bytes_max: 1 << 30,

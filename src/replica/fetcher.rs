@@ -26,11 +26,7 @@ use praline_chain::{
 };
 use praline_types::MemberId;
 use responses::ResponseCache;
-use std::{
-    collections::BTreeSet,
-    sync::{Arc, OnceLock},
-    time::Duration,
-};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 pub(crate) use failover::LastServer;
 pub(crate) use fetches::Fetches;
@@ -42,7 +38,7 @@ const MEMBER_LIMIT: Duration = Duration::from_mins(1);
 /// Reads the upstream network, through this member's connection or through its peers.
 #[derive(Clone, Debug)]
 pub(crate) struct Fetcher {
-    pub(crate) own: Arc<OnceLock<Arc<dyn Upstream>>>,
+    pub(crate) own: Option<Arc<dyn Upstream>>,
     pub(crate) log: Arc<dyn ReplicatedLog>,
     pub(crate) shared: Arc<Shared>,
     pub(crate) responses: Arc<ResponseCache>,
@@ -67,25 +63,18 @@ impl Fetcher {
     /// Creates the fetcher of a chain. A branch reaches the upstream network as its `parent` does, also through other
     /// members.
     pub(crate) fn new(
+        own: Option<Arc<dyn Upstream>>,
         parent: Option<&Self>,
         log: &Arc<dyn ReplicatedLog>,
         shared: Arc<Shared>,
         environment: Arc<dyn Environment>,
     ) -> Self {
-        let inherit = |own: &Self| {
-            (
-                own.own.clone(),
-                own.responses.clone(),
-                own.last_server.clone(),
-            )
-        };
-        let (own, responses, last_server) = parent.map_or_default(inherit);
         Self {
-            own,
+            own: own.or_else(|| parent?.own.clone()),
             log: parent.map_or(log, |parent| &parent.log).clone(),
             shared,
-            responses,
-            last_server,
+            responses: parent.map_or_default(|parent| parent.responses.clone()),
+            last_server: parent.map_or_default(|parent| parent.last_server.clone()),
             environment,
             fetches: Fetches::default(),
             pooled: Pooled::default(),
@@ -94,7 +83,7 @@ impl Fetcher {
 
     /// Returns this member's own connection, if it has a URL.
     fn own(&self) -> Option<&Arc<dyn Upstream>> {
-        self.own.get().filter(|own| own.host().is_some())
+        self.own.as_ref().filter(|own| own.host().is_some())
     }
 
     /// Serves a query with this member's own connection. The call fails without a URL.
@@ -142,7 +131,7 @@ impl Fetcher {
     /// Sends another URL to all members. The URL is a secret, so it is not in the log, and a member that is down keeps
     /// the URL of its config.
     pub(crate) async fn set_url(&self, url: String) -> Result<(), UpstreamError> {
-        let own = self.own.get().ok_or(UpstreamError::NoUrl)?;
+        let own = self.own.as_ref().ok_or(UpstreamError::NoUrl)?;
         own.set_url(url.clone(), self.fork_point()).await?;
         let request = message::encode(&message::Request::Upstream(UpstreamQuery::SetUrl(url)));
         let request = request.map_err(|error| UpstreamError::Failed(error.to_string()))?;
@@ -294,7 +283,7 @@ impl Fetcher {
             };
             return with_first_facts(&chain, *base, |at, keys| self.facts(at, keys)).await;
         }
-        let own = self.own.get().ok_or(UpstreamError::NoUrl)?;
+        let own = self.own.as_ref().ok_or(UpstreamError::NoUrl)?;
         let has_url = target.url.is_some();
         let base = find_base(&**own, target, &chain).await?;
         // The guard also restores the URL if the client disconnects before the facts are read.
@@ -306,7 +295,7 @@ impl Fetcher {
 
     /// Restores the URL from before [`Self::base`], because the fork at this block failed.
     pub(crate) fn undo_base(&self, at: ForkPoint) {
-        if let Some(own) = self.own.get() {
+        if let Some(own) = self.own.as_ref() {
             own.undo_base(at);
         }
     }

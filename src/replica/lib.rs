@@ -48,9 +48,9 @@ pub mod upstream;
 
 pub use applier::Applier;
 pub use certificate::collect::{CertificateError, Sign};
-pub use config::{Reads, ReplicaConfig};
+pub use config::{MemberParts, MemberSettings, Reads};
 pub use log::raft::RaftLog;
-pub use members::follow::{MembersChange, follow_members};
+pub use members::follow::MembersChange;
 #[cfg(any(test, feature = "fuzzing"))]
 pub use message::fuzz_messages;
 pub use producer::MINE_COUNT_MAX;

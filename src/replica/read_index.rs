@@ -55,19 +55,18 @@ pub(super) struct ReadIndex {
 impl ReadIndex {
     /// Starts the task that asks the leader.
     pub(super) fn start(
-        log: Arc<dyn ReplicatedLog>,
         environment: &Arc<dyn Environment>,
         shared: Arc<Shared>,
         members: Members,
-        timeout_ms: u64,
     ) -> Self {
+        let log = members.log.clone();
         let (pending, queue) = mpsc::channel(WAITING_MAX);
         let task = Task {
             log: log.clone(),
             environment: environment.clone(),
             shared: shared.clone(),
+            timeout_ms: members.timeout_ms,
             members,
-            timeout_ms,
         };
         environment.spawn(Box::pin(task.run(queue)));
         Self {

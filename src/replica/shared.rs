@@ -116,7 +116,7 @@ pub(super) struct Shared {
     pub(super) chaos_urls: crate::chaos::ChaosUrls,
     pub(super) observed: crate::observer::Observed,
     pub(crate) failure_watches: crate::failure_watch::FailureWatches,
-    /// The members in this process; see [`crate::Replica::join`].
+    /// The members in this process, once this one runs.
     pub(super) siblings: OnceLock<Siblings>,
     /// The contact with the other members; a branch and a single node have none.
     pub(super) contact: OnceLock<Arc<Contact>>,

@@ -2,9 +2,9 @@
 
 use crate::{
     applier::Applier,
-    certificate::collect::Sign,
+    certificate::collect::Certifier,
     chains::ChainSet,
-    config::ReplicaConfig,
+    config::{MemberParts, MemberSettings},
     contact::Contact,
     environment::Environment,
     fetcher::Fetcher,
@@ -16,14 +16,11 @@ use crate::{
     router::{FORWARDED_TOTAL_MAX, Router},
     shared::{EventSink, Shared},
     snapshot::{StartError, StoredChain, load},
-    upstream::Upstream,
 };
-use alloy::primitives::{B256, Bytes};
+use alloy::primitives::Bytes;
 use futures::future::BoxFuture;
 use futures::future::join_all;
-use praline_chain::{
-    Chain, Positions, archive::Archive, command::Cheat, facts::Certainty, spec::ChainSpec,
-};
+use praline_chain::{Chain, Positions, archive::Archive, facts::Certainty, spec::ChainSpec};
 use praline_consensus::AppliedState;
 use praline_types::{ByteBudget, LogIndex};
 use std::{
@@ -119,24 +116,28 @@ impl Prepared {
     }
 
     /// Starts the tasks around a running log.
-    pub fn start(
+    pub(crate) fn start(
         self,
-        config: ReplicaConfig,
+        config: Arc<MemberSettings>,
         log: Arc<dyn ReplicatedLog>,
-        environment: &Arc<dyn Environment>,
+        parts: MemberParts,
     ) -> Replica {
-        self.start_beside(config, log, environment, Beside::Nothing)
+        self.start_beside(config, log, parts, Beside::Nothing)
     }
 
     /// Starts the main chain, or another one beside it.
     pub(super) fn start_beside(
         self,
-        config: ReplicaConfig,
+        config: Arc<MemberSettings>,
         log: Arc<dyn ReplicatedLog>,
-        environment: &Arc<dyn Environment>,
+        parts: MemberParts,
         beside: Beside<'_>,
     ) -> Replica {
         let shared = self.shared;
+        if let Some(siblings) = parts.siblings {
+            siblings.insert(config.id, &shared.archive);
+            shared.siblings.get_or_init(|| siblings);
+        }
         let (main, cluster) = match beside {
             Beside::Nothing => (None, None),
             Beside::Branch(main) => (Some(Arc::clone(main)), None),
@@ -144,17 +145,18 @@ impl Prepared {
         };
         let members = Members {
             log: log.clone(),
-            environment: environment.clone(),
+            environment: parts.environment,
             timeout_ms: config.timeout_ms,
             configured: config.membership(),
         };
-        let mut environment = Arc::clone(environment);
-        if config.members.len() > 1 && cluster.is_none() {
-            let contact;
-            (contact, environment) = Contact::start(members.clone());
-            shared.contact.get_or_init(|| contact);
-        }
-        let environment = &environment;
+        let environment = &match cluster {
+            None if config.members.len() > 1 => {
+                let (contact, environment) = Contact::start(members.clone());
+                shared.contact.get_or_init(|| contact);
+                environment
+            }
+            _ => members.environment.clone(),
+        };
         let pace =
             beside.pace(|| Pace::new(&log, environment, config.timeout_ms / producer::BUILD_SHARE));
         let (submissions, wanted) = producer::start(
@@ -164,45 +166,36 @@ impl Prepared {
             &config,
             pace.clone(),
         );
-        let own = || {
-            ReadIndex::start(
-                log.clone(),
-                environment,
-                shared.clone(),
-                members.clone(),
-                config.timeout_ms,
-            )
-        };
+        let own = || ReadIndex::start(environment, shared.clone(), members.clone());
         let read_index = cluster.map_or_else(own, |main| main.read_index.clone());
         let parent = main.as_ref().map(|main| &main.fetcher);
-        let fetcher = Fetcher::new(parent, &log, shared.clone(), environment.clone());
+        let fetcher = Fetcher::new(
+            parts.upstream,
+            parent,
+            &log,
+            shared.clone(),
+            environment.clone(),
+        );
         let router = Router {
             pace,
             fetcher,
-            log: log.clone(),
+            log,
             environment: environment.clone(),
-            shared: shared.clone(),
+            shared,
             submissions,
-            read_index: read_index.clone(),
-            members: members.clone(),
+            read_index,
+            members,
             timeout_ms: config.timeout_ms,
             limits: Arc::clone(&config.limits),
-            certifier: Arc::default(),
+            certifier: Arc::new(Certifier::new(config.config_id, parts.sign)),
+            networks: Arc::new(parts.networks),
             forwarded: cluster.map_or_else(
                 || ByteBudget::new(FORWARDED_TOTAL_MAX),
                 |main| main.forwarded.clone(),
             ),
             main,
         };
-        let inner = Arc::new(Inner {
-            config,
-            members,
-            log,
-            environment: environment.clone(),
-            shared,
-            read_index,
-            router,
-        });
+        let inner = Arc::new(Inner::new(config, router));
         environment.spawn(Box::pin(request_facts(Arc::downgrade(&inner), wanted)));
         Replica(inner)
     }
@@ -259,13 +252,27 @@ pub struct Replica(pub(super) Arc<Inner>);
 
 #[derive(Debug)]
 pub(super) struct Inner {
-    pub(super) config: ReplicaConfig,
+    pub(super) config: Arc<MemberSettings>,
     pub(super) members: Members,
     pub(super) log: Arc<dyn ReplicatedLog>,
     pub(super) environment: Arc<dyn Environment>,
     pub(super) shared: Arc<Shared>,
     pub(super) read_index: ReadIndex,
     pub(super) router: Router,
+}
+
+impl Inner {
+    fn new(config: Arc<MemberSettings>, router: Router) -> Self {
+        Self {
+            config,
+            members: router.members.clone(),
+            log: router.log.clone(),
+            environment: router.environment.clone(),
+            shared: router.shared.clone(),
+            read_index: router.read_index.clone(),
+            router,
+        }
+    }
 }
 
 impl Drop for Inner {
@@ -286,48 +293,6 @@ impl Replica {
     /// Returns whether clients of this node wait for the outcome of a write.
     pub fn has_pending_writes(&self) -> bool {
         !self.0.shared.outcomes.is_empty()
-    }
-
-    /// Sets the key for signing certificates, once.
-    pub fn set_key(&self, cluster_id: B256, sign: Sign) {
-        self.0.router.certifier.set_key(cluster_id, sign);
-    }
-
-    /// Sets the key for signing certificates and the connection to the upstream network, once.
-    pub fn set_key_and_upstream(
-        &self,
-        (cluster_id, sign): (B256, Sign),
-        upstream: Arc<dyn Upstream>,
-    ) {
-        self.set_key(cluster_id, sign);
-        self.set_upstream(upstream);
-    }
-
-    /// Sets the client of the upstream network from which the chain may fork, once.
-    pub fn set_upstream(&self, upstream: Arc<dyn Upstream>) {
-        // A second call has no effect.
-        let _ = self.0.router.fetcher.own.set(upstream);
-    }
-
-    /// Sets the cheats that change the chain's initial settings to those of the config, once. They follow each reset
-    /// while this node leads, and each fork that a client requests from this node. They must be idempotent.
-    pub fn set_after_reset(&self, cheats: Vec<Cheat>) {
-        self.change_policy(|sources| {
-            sources.after_reset.get_or_insert(cheats);
-        });
-    }
-
-    /// Sets how much history the cluster keeps while this node leads, once.
-    pub fn set_keep_history(&self, keep: praline_chain::pruning::KeepHistory) {
-        self.change_policy(|sources| sources.keep = sources.keep.or(Some(keep)));
-    }
-
-    /// Joins the members of this process, once. They then share equal states, and read without a change of task.
-    pub fn join(&self, siblings: &crate::Siblings) {
-        let shared = &self.0.shared;
-        siblings.insert(self.0.config.id, &shared.archive);
-        // A second call has no effect.
-        let _ = shared.siblings.set(siblings.clone());
     }
 
     /// Lets requests fail at once with this reason; `None`: they wait for a leader.

@@ -3,7 +3,7 @@
 #![cfg_attr(not(test), allow(dead_code))] // the fuzz targets need some of it
 
 use crate::{
-    Applier, Prepared, Reads, Replica, ReplicaConfig,
+    Applier, MemberParts, MemberSettings, Prepared, Replica,
     api::ChainEvent,
     environment::Environment,
     log::{LogStatus, PeerFailure, ReplicatedLog},
@@ -345,17 +345,15 @@ impl TestCluster {
         timeout_ms: u64,
         sink: impl Fn(MemberId, &ChainEvent) + Clone + Send + Sync + 'static,
     ) -> Self {
-        Self::with_environments(spec, timeout_ms, sink, |id| {
-            Arc::new(TestEnvironment::new(id))
-        })
+        Self::configured(spec, timeout_ms, sink, |_, _| {})
     }
 
-    /// Does the same with other clocks.
-    pub fn with_environments(
+    /// Starts three members with changed settings or parts.
+    pub fn configured(
         spec: &Arc<ChainSpec>,
         timeout_ms: u64,
         sink: impl Fn(MemberId, &ChainEvent) + Clone + Send + Sync + 'static,
-        environment_of: impl Fn(MemberId) -> Arc<dyn Environment>,
+        change: impl Fn(&mut MemberSettings, &mut MemberParts),
     ) -> Self {
         let hub = Arc::new(Hub {
             leader: watch::Sender::new((Some(1), 1)),
@@ -388,19 +386,18 @@ impl TestCluster {
                 .lock()
                 .unwrap()
                 .insert(id, (prepared.applier(), 0));
-            let config = ReplicaConfig {
-                id,
-                members: members.clone(),
+            let mut settings = MemberSettings {
                 timeout_ms,
-                reads: Reads::Linearizable,
-                limits: Arc::default(),
+                ..MemberSettings::new(id, members.clone(), Arc::clone(spec))
             };
+            let mut parts = MemberParts::new(Arc::new(TestEnvironment::new(id)));
+            change(&mut settings, &mut parts);
+            prepared.configure(&settings);
             let log = Arc::new(FakeLog {
                 id,
                 hub: Arc::downgrade(&hub),
             });
-            let environment = environment_of(id);
-            replicas.insert(id, prepared.start(config, log, &environment));
+            replicas.insert(id, prepared.start(Arc::new(settings), log, parts));
         }
         assert!(hub.replicas.set(replicas).is_ok());
         Self { hub, events }

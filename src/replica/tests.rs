@@ -19,10 +19,12 @@ mod waiting;
 mod work;
 
 use crate::{
+    MemberParts, MemberSettings,
     api::{Backend, ChainEvent, WriteError},
     message::{self, Request, Response, Submitted},
     prepare,
     testing::{Fault, TestCluster},
+    upstream::Upstream,
 };
 use alloy::{
     primitives::{Address, B256, B512, Bytes, TxKind, U256, hex},
@@ -46,6 +48,17 @@ const TIMEOUT_MS: u64 = 30_000;
 
 fn cluster() -> TestCluster {
     TestCluster::new(&spec(Hardfork::LATEST), TIMEOUT_MS)
+}
+
+fn configured(change: impl Fn(&mut MemberSettings, &mut MemberParts)) -> TestCluster {
+    TestCluster::configured(&spec(Hardfork::LATEST), TIMEOUT_MS, |_, _| {}, change)
+}
+
+/// Returns a cluster in which one member has the URL of a network.
+fn connected(member: u64, network: Arc<dyn Upstream>) -> TestCluster {
+    configured(move |settings, parts| {
+        parts.upstream = (settings.id == member).then(|| Arc::clone(&network));
+    })
 }
 
 fn to() -> Address {
@@ -523,18 +536,17 @@ async fn blocks_whose_last_entry_is_skipped_are_mined_to_the_end() {
 
 #[tokio::test]
 async fn a_certificate_is_made_anew_when_the_voters_have_changed() {
-    let cluster = cluster();
     let key = |id: u64| SigningKey::from_bytes(&[u8::try_from(id).unwrap(); 32]);
     let member = |id: u64| Member {
         name: format!("node{id}"),
         public_key: PublicKey(key(id).verifying_key().to_bytes()),
         ..Member::default()
     };
-    for id in 1..=3 {
-        let sign = move |bytes: &[u8]| B512::new(key(id).sign(bytes).to_bytes());
-        let cluster_id = B256::repeat_byte(1);
-        cluster.node(id).set_key(cluster_id, Arc::new(sign));
-    }
+    let cluster = configured(|settings, parts| {
+        let key = key(settings.id);
+        settings.config_id = B256::repeat_byte(1);
+        parts.sign = Some(Arc::new(move |bytes| B512::new(key.sign(bytes).to_bytes())));
+    });
     cluster.node(1).write(raw(&cluster, 0, 0)).await.unwrap();
     let block = cluster.node(1).archive().block_by_number(1);
     let block = block.unwrap().unwrap();

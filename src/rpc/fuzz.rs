@@ -1,9 +1,9 @@
 //! The fuzz targets that send requests to a node.
 
-use crate::Measures;
 use crate::{
-    Limits,
-    context::{caller::Caller, meter::Meter, node::Node},
+    Limits, Measures,
+    context::{caller::Caller, node::Node},
+    debugger::meter::Meter,
     endpoint::{Endpoint, registry},
     server::Tokio,
     testing::urls_of,
@@ -48,8 +48,20 @@ impl Server {
         };
 
         let (cluster, endpoint) = runtime.block_on(async {
-            let mut node = Node::new(limits, Arc::new(Tokio::default()));
-            node.meter = Meter::start(measures, 0, &node.contracts, &node.host, &node.limits);
+            let mut node = Node::new(
+                crate::RpcSettings {
+                    limits,
+                    ..Default::default()
+                },
+                Arc::new(Tokio::default()),
+            );
+            node.debugger.meter = Meter::start(
+                measures,
+                0,
+                &node.debugger.contracts,
+                &node.host,
+                node.limits(),
+            );
             let (cluster, urls) = urls_of(node);
             (cluster, Endpoint::new(Arc::clone(urls.main.context())))
         });

@@ -5,7 +5,8 @@
 //! endpoint/   a URL's target: a chain and its layers; dispatch, branches, chaos URLs
 //! adapters/   the parameters, results and errors of anvil, ganache and Hardhat
 //! methods/    tables of names and functions, by namespace; forwarding on a fork
-//! context/    the node, a chain's context, a call and its caller; filters, subscriptions, printing
+//! context/    the node, a chain's context, a call and its caller; filters, subscriptions
+//! debugger/   in the same layer: known contracts, explanations of failures, printing, coverage
 //! protocol/   envelopes, parameters, formats, error codes, limits
 //! ```
 //!
@@ -21,6 +22,7 @@
 
 mod adapters;
 mod context;
+mod debugger;
 mod endpoint;
 #[cfg(any(test, feature = "fuzzing"))]
 mod fuzz;
@@ -37,28 +39,30 @@ pub use adapters::persona::Persona;
 pub use context::{
     access::Anonymous,
     host::Host,
-    meter::Measures,
     node::{ClusterIdentity, Restart, RestartMember},
     report::{
-        narration::{Narration, Narrator, TransactionReport},
-        printer::{Print, Traces, Trees},
         request_log::{OnRequest, RequestLog},
         usage::DiskUsage,
     },
     rules::SharedConfig,
+    settings::RpcSettings,
     wallets::ClientMemory,
+};
+pub use debugger::{
+    meter::Measures,
+    narration::{Narration, Narrator, TransactionReport},
+    printer::{Print, Traces, Trees},
 };
 pub use endpoint::{
     chaos,
-    embedded::{EmbeddedConfig, EmbeddedRpc, Notifications},
+    embedded::{EmbeddedRpc, Notifications},
 };
 #[cfg(any(test, feature = "fuzzing"))]
 pub use fuzz::{body as fuzz_body, dump as fuzz_dump, execution as fuzz_execution};
 pub use praline_solidity::ContractNames;
-pub use protocol::format::solidity::SOURCES_HINT;
 pub use protocol::{
     error::{ErrorProfile, Failures, UNAUTHORIZED},
-    format::tree_text::tree_text,
+    format::{solidity::SOURCES_HINT, tree_text::tree_text},
     like::Like,
     limits::{CallGas, Limits},
 };

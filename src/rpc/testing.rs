@@ -3,8 +3,9 @@
 #![cfg_attr(not(test), allow(dead_code))] // the fuzz targets need some of it
 
 use crate::{
-    Limits, Listen, Print, RpcConfig, RpcServer,
-    context::{Context, node::Node, report::printer::ExecutionPrinter},
+    Limits, Listen, Print, RpcConfig, RpcServer, RpcSettings,
+    context::{Context, node::Node},
+    debugger::printer::ExecutionPrinter,
     endpoint::urls::Urls,
     server::{IsLocal, Tokio},
 };
@@ -21,6 +22,7 @@ use praline_chain::{
 use praline_replica::{
     api::{Backend as _, ChainEvent},
     testing::TestCluster,
+    upstream::Upstream,
 };
 use serde_json::{Value, json};
 use std::sync::{Arc, Mutex};
@@ -122,7 +124,13 @@ pub(crate) fn context(limits: Limits) -> (TestCluster, Arc<Context>) {
 
 /// Returns the URLs of a node, and its cluster, which must outlive them.
 pub(crate) fn urls(limits: Limits) -> (TestCluster, Arc<Urls>) {
-    urls_of(Node::new(limits, Arc::new(Tokio::default())))
+    urls_of(Node::new(
+        RpcSettings {
+            limits,
+            ..RpcSettings::default()
+        },
+        Arc::new(Tokio::default()),
+    ))
 }
 
 /// Does the same for a node whose settings the caller has changed.
@@ -157,7 +165,7 @@ impl Servers {
 
     /// Starts the servers with these limits.
     pub(crate) async fn with(limits: Limits) -> Self {
-        Self::configured(|config, _| config.limits = limits.clone()).await
+        Self::configured(|config, _| config.settings.limits = limits.clone()).await
     }
 
     /// Starts the servers with changed configs.
@@ -173,9 +181,12 @@ impl Servers {
         Self::serving(&spec(Hardfork::LATEST), is_local, change).await
     }
 
-    /// Starts the servers of another chain.
-    pub(crate) async fn of_chain(spec: &Arc<ChainSpec>) -> Self {
-        Self::serving(spec, crate::server::is_local, |_, _| {}).await
+    /// Starts the servers of another chain. The first node has the connection to a network.
+    pub(crate) async fn of_chain(
+        spec: &Arc<ChainSpec>,
+        upstream: Option<Arc<dyn Upstream>>,
+    ) -> Self {
+        Self::connected(spec, upstream, crate::server::is_local, |_, _| {}).await
     }
 
     /// Starts the servers of another chain, with changed configs.
@@ -184,12 +195,25 @@ impl Servers {
         is_local: IsLocal,
         change: impl Fn(&mut RpcConfig, usize),
     ) -> Self {
+        Self::connected(spec, None, is_local, change).await
+    }
+
+    async fn connected(
+        spec: &Arc<ChainSpec>,
+        upstream: Option<Arc<dyn Upstream>>,
+        is_local: IsLocal,
+        change: impl Fn(&mut RpcConfig, usize),
+    ) -> Self {
         let events: Vec<_> = (0..3).map(|_| broadcast::channel(1024).0).collect();
         let senders = events.clone();
         let sink = move |node: u64, event: &ChainEvent| {
             let _ = senders[usize::try_from(node).unwrap() - 1].send(event.clone());
         };
-        let cluster = TestCluster::with_sink(spec, TIMEOUT_MS, sink);
+        let cluster = TestCluster::configured(spec, TIMEOUT_MS, sink, |settings, parts| {
+            if settings.id == 1 {
+                parts.upstream.clone_from(&upstream);
+            }
+        });
         let requests: Arc<Mutex<Vec<String>>> = Arc::default();
         let console: Arc<Mutex<Vec<(usize, String)>>> = Arc::default();
         let mut servers = Vec::new();
@@ -199,7 +223,6 @@ impl Servers {
             let print = move |line: &str| said.lock().unwrap().push((index + 1, line.to_owned()));
             let mut config = RpcConfig {
                 console: Some(Print(Arc::new(print))),
-                anonymous: Some(crate::Anonymous::Cheat),
                 owner: Some(crate::Owner::new(
                     OWNER_SECRET,
                     crate::OwnerHint {
@@ -209,6 +232,7 @@ impl Servers {
                 )),
                 ..RpcConfig::new(Listen::Address(([127, 0, 0, 1], 0).into()))
             };
+            config.settings.anonymous = Some(crate::Anonymous::Cheat);
             change(&mut config, index + 1);
             let backend = Arc::new(cluster.node(index as u64 + 1).clone());
             config.on_request =

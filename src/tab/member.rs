@@ -9,63 +9,46 @@ use super::{
 };
 use alloy::primitives::{B256, B512};
 use ed25519_dalek::{Signer as _, SigningKey};
-use praline_chain::{archive::Archive, spec::ChainSpec};
-use praline_consensus::{
-    ClusterId, ClusterRecord as _, Consensus, ConsensusConfig, Transport, Workers, screened,
-};
+use praline_chain::archive::Archive;
+use praline_consensus::{ClusterId, ClusterRecord as _, Consensus, Transport, Workers, screened};
 use praline_net::{
     Circuits, LocalPeers, MESSAGE_LIMIT_BYTES, Net, NetConfig, NetEnvironment, NetError,
     RelayEvent, RelaySocket,
 };
 use praline_replica::{
-    MembersChange, Reads, ReplicaConfig,
+    MemberParts, MemberSettings, MembersChange,
     api::ChainEvent,
     assemble::{AssembleError, ConsensusSetup, OpenedMember},
     environment::Environment,
     faults::{Control, Faults, FaultyTransport},
-    follow_members,
 };
-use praline_rpc::{EmbeddedConfig, EmbeddedRpc};
-use praline_types::{Member, MemberId};
-use serde::Deserialize;
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use praline_rpc::{EmbeddedRpc, RpcSettings};
+use praline_types::MemberId;
+use serde::{Deserialize, Deserializer, de::DeserializeOwned};
+use std::{sync::Arc, time::Duration};
 use tokio::sync::broadcast;
 
 /// The number of events by which a subscriber may lag before it misses some.
 const EVENTS_MAX: usize = 4_096;
-/// The size of the entries between two checkpoints, in bytes. The log holds up to twice as much, in segments of 1 MiB
-/// that may be half empty, and the pool has files for 32 segments.
-const CHECKPOINT_BYTES: u64 = 4 << 20;
-/// The number of entries that stay in the log before a checkpoint, so that a lagging peer needs no snapshot.
-const KEPT_ENTRIES: u64 = 1000;
 /// The interval at which the chain is flushed to its file.
 const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The cluster's config from the page server, plus this tab's member.
+/// The settings from the page server, plus this tab's member.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct TabConfig {
-    /// The name of the cluster.
-    name: String,
-    /// The digest of the config.
-    config_id: B256,
-    /// The chain spec.
-    rules: ChainSpec,
-    /// All members of the config.
-    members: BTreeMap<MemberId, Member>,
-    heartbeat_interval_ms: u64,
-    election_timeout_min_ms: u64,
-    election_timeout_max_ms: u64,
-    write_timeout_ms: u64,
-    /// Whether cheats are allowed.
-    cheats: bool,
-    /// Whether fault injection is enabled.
-    allow_faults: bool,
-    snapshot_interval_entries: u64,
+    #[serde(deserialize_with = "from_json_text")]
+    settings: MemberSettings,
+    #[serde(deserialize_with = "from_json_text")]
+    rpc: RpcSettings,
     /// The id of this tab's member.
     member: MemberId,
     /// Its secret key.
     secret_key: B256,
+}
+
+fn from_json_text<'de, D: Deserializer<'de>, T: DeserializeOwned>(from: D) -> Result<T, D::Error> {
+    serde_json::from_str(&String::deserialize(from)?).map_err(serde::de::Error::custom)
 }
 
 /// The reason why a member could not be started in this tab.
@@ -116,17 +99,21 @@ impl TabMember {
         let identity = SigningKey::from_bytes(&config.secret_key);
         let (events, _) = broadcast::channel(EVENTS_MAX);
         let files = Files::open();
-        let opened = open(&config, &files, &events).await?;
+        let settings = Arc::new(MemberSettings {
+            id: config.member,
+            ..config.settings
+        });
+        let opened = open(Arc::clone(&settings), &files, &events).await?;
         let mut drawn = [0; 32];
         getrandom::fill(&mut drawn).map_err(|_| TabError::Randomness)?;
         let record = TabRecord::new(files, ClusterId::from(drawn));
-        let circuits = Circuits::new(HostSocket, identity.clone(), config.config_id.0);
+        let circuits = Circuits::new(HostSocket, identity.clone(), settings.config_id.0);
         let net_config = NetConfig {
-            id: config.member,
+            id: settings.id,
             identity: identity.clone(),
-            config_digest: config.config_id.0,
+            config_digest: settings.config_id.0,
             cluster: record.cluster().filter(|_| opened.is_member()),
-            members: config.members.clone(),
+            members: settings.members.clone(),
             message_limit_bytes: MESSAGE_LIMIT_BYTES,
             local_peers: LocalPeers::default(),
             workers: None,
@@ -134,24 +121,14 @@ impl TabMember {
         let net = Net::new(net_config, net_environment(&circuits))?;
         record.connect(net.clone());
         let environment: Arc<dyn Environment> = Arc::new(Browser);
-        let (faults, transport) = start_faults(&config, &net, &environment);
+        let (faults, transport) = start_faults(&settings, &config.rpc, &net, &environment);
         let setup = ConsensusSetup {
-            config: consensus_config(&config),
-            id: config.member,
-            members: config.members.clone(),
             transport,
             cluster: Arc::new(record),
             workers: Workers::default(),
         };
         let application = Box::new(opened.prepared().applier());
         let started = opened.start_consensus(setup, application).await?;
-        let replica_config = ReplicaConfig {
-            id: config.member,
-            members: config.members,
-            timeout_ms: config.write_timeout_ms,
-            reads: Reads::Linearizable,
-            limits: Arc::default(),
-        };
         let (connected, control) = (net.clone(), faults.clone());
         let on_change = move |change: MembersChange| {
             if let Some(control) = &control {
@@ -159,20 +136,19 @@ impl TabMember {
             }
             connected.set_members(&change.connected);
         };
-        let members = replica_config.clone();
-        follow_members(started.consensus(), members, &environment, on_change);
-        let running = started.run(replica_config, &environment);
         let sign = move |bytes: &[u8]| B512::new(identity.sign(bytes).to_bytes());
-        running.replica.set_key(config.config_id, Arc::new(sign));
+        let parts = MemberParts {
+            sign: Some(Arc::new(sign)),
+            ..MemberParts::new(environment)
+        };
+        let running = started.run(parts, on_change);
         watch(running.consensus, Arc::clone(&running.archive));
         let rpc = EmbeddedRpc::new(
             Arc::new(running.replica),
             events,
             Arc::new(Browser),
-            EmbeddedConfig {
-                cheats: config.cheats,
-                faults,
-            },
+            config.rpc,
+            faults,
         );
         Ok(Self {
             circuits,
@@ -216,7 +192,7 @@ impl TabMember {
 }
 
 async fn open(
-    config: &TabConfig,
+    settings: Arc<MemberSettings>,
     files: &Files,
     events: &broadcast::Sender<ChainEvent>,
 ) -> Result<OpenedMember<TabRuntime>, AssembleError> {
@@ -225,29 +201,24 @@ async fn open(
         // There may be no subscribers.
         let _ = sender.send(event);
     });
-    OpenedMember::open(
-        Arc::new(TabStorage(files.clone())),
-        Arc::new(config.rules.clone()),
-        sink,
-        config.members.len() == 1,
-    )
-    .await
+    OpenedMember::open(settings, Arc::new(TabStorage(files.clone())), sink).await
 }
 
 /// Starts fault injection, if the cluster allows it. The page terminates the worker when a client kills the member.
 fn start_faults(
-    config: &TabConfig,
+    settings: &MemberSettings,
+    rpc: &RpcSettings,
     net: &Net,
     environment: &Arc<dyn Environment>,
 ) -> (Option<Arc<Control>>, Arc<dyn Transport>) {
-    let net = screened::<TabRuntime>(Arc::new(net.clone()), config.members.clone());
-    if !config.allow_faults {
+    let net = screened::<TabRuntime>(Arc::new(net.clone()), settings.members.clone());
+    if !rpc.allows_faults {
         return (None, net);
     }
     let faults = Faults::new(Arc::clone(environment));
     let control = Control::start(
-        config.member,
-        config.members.clone(),
+        settings.id,
+        settings.members.clone(),
         Arc::clone(&net),
         faults.clone(),
         Arc::new(|| host::event("killed", "")),
@@ -259,21 +230,6 @@ fn net_environment(circuits: &Circuits) -> NetEnvironment {
     NetEnvironment {
         executor: Arc::new(Browser),
         connector: Arc::new(circuits.clone()),
-    }
-}
-
-fn consensus_config(config: &TabConfig) -> ConsensusConfig {
-    ConsensusConfig {
-        cluster_name: config.name.clone(),
-        heartbeat_ms: config.heartbeat_interval_ms,
-        election_timeout_min_ms: config.election_timeout_min_ms,
-        election_timeout_max_ms: config.election_timeout_max_ms,
-        checkpoint_every_entries: config.snapshot_interval_entries,
-        checkpoint_every_bytes: CHECKPOINT_BYTES,
-        keep_entries: KEPT_ENTRIES.min(config.snapshot_interval_entries),
-        // No leases: a worker's clock may stop while the tab is frozen.
-        shared_clock: false,
-        ..ConsensusConfig::default()
     }
 }
 

@@ -10,12 +10,10 @@
 use futures::future::BoxFuture;
 use praline_net::Tokio;
 use praline_replica::{
-    MembersChange, ReplicaConfig,
+    MemberParts, MembersChange,
     assemble::{AssembleError, ConsensusSetup, OpenedMember, RunningMember, StartedMember},
-    environment::Environment,
-    follow_members,
 };
-use std::{sync::Arc, time::Duration};
+use std::time::Duration;
 
 pub use praline_raft::open_log;
 
@@ -33,12 +31,10 @@ pub fn start_consensus(
 #[inline(never)]
 pub fn start_replica(
     started: StartedMember<Tokio>,
-    config: ReplicaConfig,
-    environment: &Arc<dyn Environment>,
+    parts: MemberParts,
     on_change: Box<dyn Fn(MembersChange) + Send + Sync>,
 ) -> RunningMember<Tokio> {
-    follow_members(started.consensus(), config.clone(), environment, on_change);
-    started.run(config, environment)
+    started.run(parts, on_change)
 }
 
 /// Runs a task on the current runtime.

@@ -5,6 +5,7 @@
 pub mod defaults;
 
 use crate::cancel::CancelFlag;
+use serde::{Deserialize, Serialize};
 use std::{fmt, sync::Arc};
 
 /// Passes rows to a macro, and these behind them, in the form of the server's table.
@@ -62,9 +63,28 @@ macro_rules! node_limits {
 macro_rules! define {
     ($($(#[doc = $doc:literal])+ $field:ident: $_type:ty, $key:ident: $_key_type:ty = $default:expr, $_parts:expr;)*) => {
         /// The limits that a node sets alone.
-        #[derive(Clone, Debug, PartialEq, Eq)]
+        #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+        #[serde(from = "Values", into = "Values")]
         pub struct NodeLimits {
             $($(#[doc = $doc])+ pub $field: Limit,)*
+        }
+
+        /// The limits without their keys, which only this program's text can provide.
+        #[derive(Serialize, Deserialize)]
+        struct Values {
+            $($field: u64,)*
+        }
+
+        impl From<NodeLimits> for Values {
+            fn from(limits: NodeLimits) -> Self {
+                Self { $($field: limits.$field.value as u64,)* }
+            }
+        }
+
+        impl From<Values> for NodeLimits {
+            fn from(values: Values) -> Self {
+                Self { $($field: Limit::new(stringify!($key), values.$field, 1),)* }
+            }
         }
 
         /// The limits without a config.
@@ -90,8 +110,7 @@ pub(crate) enum LimitsInForce {
     Configured(Arc<NodeLimits>),
 }
 
-/// The contexts of calls, simulations and traces are public structs, so a field for limits would break their users.
-/// The limits are therefore attached to their flag.
+/// The flag reaches every execution of a request, so it carries the request's limits.
 impl CancelFlag {
     /// Creates a flag that is not set, for executions with a node's own limits.
     pub fn within(limits: &Arc<NodeLimits>) -> Self {

@@ -137,7 +137,8 @@ fn relay_address(config: &Config) -> Result<SocketAddr, BrowserError> {
         .ok_or_else(|| BrowserError::NoTabs(config.name()))
 }
 
-/// Returns the configs for tabs.
+/// Returns the configs for tabs. The settings are texts, because JavaScript would round their
+/// large numbers.
 fn cluster_configs(run: &RunBrowser, relay: SocketAddr) -> Result<ClusterConfigs, BrowserError> {
     let config = &run.config;
     let mut tabs = Vec::new();
@@ -154,28 +155,22 @@ fn cluster_configs(run: &RunBrowser, relay: SocketAddr) -> Result<ClusterConfigs
         public_tabs.push(tab);
         tabs.push(with_secrets);
     }
-    let mut public_spec = (*config.rules()).clone();
-    for account in &mut public_spec.accounts {
+    // Each tab puts in its own id.
+    let settings = config.tab_settings(0);
+    let mut public_settings = settings.clone();
+    for account in &mut Arc::make_mut(&mut public_settings.spec).accounts {
         account.key = B256::ZERO;
     }
     let mut cluster = json!({
-        "name": config.name(),
-        "configId": config.cluster_id(),
-        "rules": public_spec,
-        "members": config.membership(),
-        "heartbeatIntervalMs": config.timing.heartbeat_interval_ms,
-        "electionTimeoutMinMs": config.timing.election_timeout_min_ms,
-        "electionTimeoutMaxMs": config.timing.election_timeout_max_ms,
-        "writeTimeoutMs": config.timing.write_timeout_ms,
-        "snapshotIntervalEntries": config.storage.snapshot_interval_entries,
-        "cheats": config.server.cheats,
-        "allowFaults": config.server.allow_faults,
+        "configId": settings.config_id,
+        "settings": json!(public_settings).to_string(),
+        "rpc": json!(config.server.settings()).to_string(),
         "relay": format!("ws://localhost:{}", relay.port()),
         "tabs": public_tabs,
     });
     let public = cluster.to_string();
     cluster["tabs"] = json!(tabs);
-    cluster["rules"] = json!(*config.rules());
+    cluster["settings"] = json!(settings).to_string().into();
     let token = hex::encode(&hasher.finalize()[..TOKEN_BYTES]);
     Ok(ClusterConfigs {
         with_secrets: cluster.to_string(),

@@ -96,7 +96,7 @@ pub(super) fn add_defaults_of_new_chain(
     }
     if persona.starts_like_ganache && !is_restored && begins_at_genesis(settings) {
         defaults.push(("chain.network_id", clock::now_ms().to_string()));
-        let difficulty = u8::from(!persona.habits.is_of_older_release);
+        let difficulty = u8::from(!persona.starts_like_ganache_6);
         defaults.push(("chain.difficulty", difficulty.to_string()));
     }
     for (key, value) in defaults {

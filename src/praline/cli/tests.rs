@@ -89,7 +89,10 @@ fn flags_reach_the_chain() {
     assert!(chain.auto_impersonate && chain.mining.automine);
     assert_eq!(chain.mining.interval_ms, 1500);
     assert_eq!(chain.order, praline_chain::spec::Order::Fifo);
-    assert_eq!(config.reads, crate::config::Reads::Local);
+    assert_eq!(
+        config.member_settings(1).reads,
+        praline_replica::Reads::Local
+    );
     assert_eq!(config.timing.write_timeout_ms, 900);
     assert_eq!(config.server.host, ["0.0.0.0".parse::<IpAddr>().unwrap()]);
     assert_eq!(config.server.allow_origin, "https://x.example");
@@ -448,7 +451,11 @@ fn host_names_are_checked_where_only_this_machine_can_connect() {
 fn remote_admin_reaches_the_server_only_with_its_flag() {
     let is_allowed = |words: &[&str]| {
         let listen = Listen::Address(([127, 0, 0, 1], 0).into());
-        config_of(words).unwrap().serve_on(listen).remote_admin
+        config_of(words)
+            .unwrap()
+            .serve_on(listen)
+            .settings
+            .remote_admin
     };
     assert!(is_allowed(&["--allow-remote-admin"]));
     assert!(!is_allowed(&[]));

@@ -10,7 +10,7 @@ use praline_chain::{
     spec::{ChainSpec, Hardfork},
 };
 use praline_types::is_loopback;
-use std::{path::Path, sync::Arc};
+use std::path::Path;
 
 impl Config {
     /// Reads a file, applies the flags and checks the result.
@@ -78,13 +78,6 @@ impl Config {
         self.written
             .get(table)
             .is_some_and(|keys| keys.get(key).is_some())
-    }
-
-    /// Returns the chain spec for a replica, with this node's own settings.
-    pub(crate) fn replica_rules(&self) -> Arc<ChainSpec> {
-        let mut rules = self.rules();
-        Arc::make_mut(&mut rules).local = self.local;
-        rules
     }
 
     /// Returns warnings for the user, to be shown before the start.

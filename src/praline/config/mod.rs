@@ -18,6 +18,7 @@ mod fork;
 mod genesis;
 mod identity;
 mod load;
+mod member_settings;
 mod members;
 mod original;
 mod own_keys;
@@ -43,7 +44,6 @@ pub(crate) use identity::{
 };
 pub(crate) use own_keys::{OwnKeys, is_published, is_well_known};
 pub(crate) use praline_output::{create_private, open_private};
-pub(crate) use praline_replica::Reads;
 pub(crate) use praline_rpc::ServerConfig;
 pub(crate) use process::{DisplayConfig, FilesConfig, ProcessConfig};
 pub(crate) use settings::Settings;
@@ -162,10 +162,8 @@ pub(crate) struct Config {
     pub(crate) wallet: Option<Wallet>,
     /// Timing of the consensus.
     pub(crate) timing: Timing,
-    /// Whether a majority of the initial members may start a new cluster. Otherwise all of them must run.
-    pub(crate) bootstrap_majority: bool,
-    /// The consistency of reads.
-    pub(crate) reads: Reads,
+    /// The other keys of `[cluster]`, for [`Config::member_settings`].
+    cluster: file::ClusterSection,
     /// The upstream network of a new chain.
     pub(crate) fork: ForkConfig,
     /// The settings of RPC servers.

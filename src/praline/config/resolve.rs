@@ -15,7 +15,7 @@ use praline_chain::{
     spec::{LocalOptions, habits::Habits},
 };
 use praline_consensus::is_initial_member;
-use praline_rpc::{Measures, parse_host};
+use praline_rpc::{Like, Measures, parse_host};
 use praline_solidity::{Scope, check_included};
 use std::{path::Path, sync::Arc};
 
@@ -46,19 +46,18 @@ pub(super) fn resolve(
         shares_seconds: Some(file.mining.share_timestamps),
         habits: habits(&file, &written, &origins)?,
         chosen_base_fee: chosen_base_fee(&file),
-        keeps_wallets: file.cluster.keep_wallets,
         ..LocalOptions::default()
     };
     let measures = measures(file.measure, &origins)?;
     let server = file.server;
-    let persona = server.like.map(praline_rpc::Like::persona);
+    let persona = server.like.map(Like::persona);
     if persona.is_some_and(|persona| persona.starts_like_ganache) {
         // The block on top of a fork gets this time, so the fork must not report it as ignored.
         (file.chain.clock, file.chain.genesis_timestamp) = (None, None);
         // The same holds for the gas limit of ganache 6.
-        file.chain
-            .gas_limit
-            .take_if(|_| local.habits.is_of_older_release);
+        if server.like == Some(Like::Ganache6) {
+            file.chain.gas_limit = None;
+        }
     } else if file.chain.lock_accounts {
         return Err(origins.invalid(Key::of("chain", "lock_accounts"), Problem::Lock));
     }
@@ -77,8 +76,7 @@ pub(super) fn resolve(
         genesis_time: resolved.genesis_time,
         wallet: resolved.wallet,
         timing: timing(&file.cluster, &origins)?,
-        bootstrap_majority: file.cluster.bootstrap_majority,
-        reads: file.cluster.reads,
+        cluster: file.cluster,
         fork: file.fork.resolve(&file.chain, founders.is_some()),
         server,
         peer_host: peer_host
@@ -138,8 +136,10 @@ fn habits(
             Problem::Type(reason.to_owned()),
         ));
     }
-    let mut habits =
-        super::settings::persona_in(written).map_or(Habits::NONE, |persona| persona.habits);
+    let mut habits = file
+        .server
+        .like
+        .map_or(Habits::NONE, |like| like.persona().habits);
     // A chain id that the user has chosen also applies to contracts.
     let is_chosen =
         |keys: &toml::Value| keys.get("chain_id").or(keys.get("genesis_file")).is_some();

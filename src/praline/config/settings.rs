@@ -202,7 +202,7 @@ impl Settings {
 }
 
 /// Returns the node that `server.like` names.
-pub(super) fn persona_in(table: &Table) -> Option<&'static Persona> {
+fn persona_in(table: &Table) -> Option<&'static Persona> {
     Persona::named(table.get("server")?.get("like")?.as_str()?)
 }
 

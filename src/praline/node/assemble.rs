@@ -28,12 +28,11 @@ use alloy::primitives::B512;
 use ed25519_dalek::Signer as _;
 use parking_lot::Mutex;
 use praline_consensus::{
-    BACKUP_SUPERSEDED, ClusterId, ClusterRecord as _, ConsensusConfig, Transport, Workers,
-    member_in, screened,
+    BACKUP_SUPERSEDED, ClusterId, ClusterRecord as _, Transport, Workers, member_in, screened,
 };
 use praline_net::{Executor, LocalPeers, Net, NetConfig, TaskGroup, Tokio};
 use praline_replica::{
-    EventSink, MembersChange, Prepared, ReplicaConfig, Sign,
+    EventSink, MemberParts, MemberSettings, MembersChange, Prepared, Siblings, Sign,
     api::ChainEvent,
     assemble::{AssembleError, ConsensusSetup, OpenedMember},
     environment::Environment,
@@ -41,20 +40,11 @@ use praline_replica::{
     upstream::Upstream,
 };
 use praline_types::MemberId;
-use std::{path::Path, sync::Arc};
+use std::{collections::BTreeMap, path::Path, sync::Arc};
 use tokio::{
     runtime::Handle,
     sync::{broadcast, oneshot},
 };
-
-/// The number of log entries that a node without peers keeps before a checkpoint, for `praline replay`.
-const KEPT_ENTRIES_ALONE: u64 = 1000;
-
-/// The heartbeat of a node without peers, which nobody hears. openraft's timer runs five times in each.
-const HEARTBEAT_ALONE_MS: u64 = 10_000;
-
-/// The size of the entries between two checkpoints with `--keep-history`. The log has at most twice as much.
-const PRUNED_PART_BYTES: u64 = 8 << 20;
 
 /// The parts that the members of one process share.
 #[derive(Clone, Copy, derive_more::Debug)]
@@ -70,6 +60,12 @@ pub(crate) struct Process<'a> {
     pub(crate) output: Output,
     /// The connection to the upstream network from which the chain may fork.
     pub(crate) upstream: &'a Arc<dyn Upstream>,
+    /// The networks that named chains may fork.
+    pub(crate) networks: &'a BTreeMap<String, Arc<dyn Upstream>>,
+    /// The reason for which the members create no named chains, if there is one.
+    pub(crate) chains_refusal: Option<&'a str>,
+    /// The members that share their work.
+    pub(crate) siblings: &'a Siblings,
 }
 
 /// Starts a member: storage, peers, consensus and replica, in this order. [`Member::serve`] starts
@@ -89,18 +85,15 @@ pub(super) async fn assemble(
         member: name.clone(),
         source,
     };
-    let (events, shown_events) = (broadcast::Sender::new(EVENTS_MAX), ShownEvents::default());
+    let events = broadcast::Sender::new(EVENTS_MAX);
+    let shown_events = ShownEvents::default();
     let opened = OpenedMember::open(
+        Arc::new(settings_at(config, member, &data, process)),
         Arc::new(NodeStorage::new(&data)),
-        config.replica_rules(),
         event_sink(&events, &shown_events, data.path()),
-        config.members.len() == 1,
     );
     let opened = opened.await.map_err(|error| refused(&name, error))?;
-    let prepared = opened.prepared();
-    check_key(config, me, &data, prepared)?;
-    let chain_bytes = config.chains.memory_bytes_max.unwrap_or(u64::MAX);
-    prepared.limit_chains(chain_bytes, data.path().is_none());
+    check_key(config, me, &data, opened.prepared())?;
     let record = Arc::new(DirRecord::new(&data, cluster)?);
     let known = record.cluster().filter(|_| opened.is_member());
     let net = start_net(config, me, listeners.peer, process, known).map_err(failed)?;
@@ -109,9 +102,6 @@ pub(super) async fn assemble(
     let environment: Arc<dyn Environment> = Arc::new(SystemEnvironment::new(group.clone())?);
     let (killed, faults, transport) = start_transport(config, member, net.as_ref(), &environment);
     let setup = ConsensusSetup {
-        config: consensus_config(config),
-        id: member,
-        members: config.membership(),
         transport,
         cluster: record,
         workers: workers(process.engine),
@@ -120,13 +110,17 @@ pub(super) async fn assemble(
     let raft_tasks = group.as_ref().unwrap_or(&engine_tasks);
     let started = within(process.engine, raft_tasks, starting).await;
     let started = started.map_err(|error| failed(error.into()))?;
-    let members = replica_config(config, member);
+    let parts = MemberParts {
+        environment,
+        sign: Some(signer(config, me).map_err(failed)?),
+        upstream: Some(Arc::clone(process.upstream)),
+        networks: process.networks.clone(),
+        siblings: Some(process.siblings.clone()),
+    };
     let on_change = Box::new(connection_updates(faults.clone(), net.clone()));
-    let running = praline_native::start_replica(started, members, &environment, on_change);
+    let running = praline_native::start_replica(started, parts, on_change);
     let (replica, consensus) = (running.replica, running.consensus);
 
-    let key = signer(config, me).map_err(failed)?;
-    replica.set_key_and_upstream((config.cluster_id(), key), Arc::clone(process.upstream));
     let (flusher, flush_failure) =
         Flusher::start(running.archive).map_err(|error| failed(Box::new(error)))?;
     let output = NodeOutput::new(config, &name, process.printer, process.output);
@@ -153,14 +147,19 @@ pub(super) async fn assemble(
     })
 }
 
-fn replica_config(config: &Config, member: MemberId) -> ReplicaConfig {
-    ReplicaConfig {
-        id: member,
-        members: config.membership(),
-        timeout_ms: config.timing.write_timeout_ms,
-        reads: config.reads,
-        limits: config.server.node_limits(),
+/// Returns a member's settings, with what its named chains need to know of the store and the process.
+fn settings_at(
+    config: &Config,
+    member: MemberId,
+    data: &DataLocation,
+    process: Process<'_>,
+) -> MemberSettings {
+    let mut settings = config.member_settings(member);
+    if let Some(chains) = &mut settings.chains {
+        chains.is_store_in_memory = data.path().is_none();
+        chains.refusal = process.chains_refusal.map(str::to_owned);
     }
+    settings
 }
 
 /// Returns a function that updates fault injection and the network after a change of the members.
@@ -358,42 +357,4 @@ fn workers(engine: Option<&Handle>) -> Workers {
     };
     let runtime = Handle::current();
     Workers::new(move |task| drop(runtime.spawn(task)))
-}
-
-fn consensus_config(config: &Config) -> ConsensusConfig {
-    let defaults = ConsensusConfig::default();
-    let interval = config.storage.snapshot_interval_entries;
-    let timing = &config.timing;
-    let [
-        heartbeat_ms,
-        election_timeout_min_ms,
-        election_timeout_max_ms,
-    ] = match config.members.len() {
-        1 => [1, 3, 6].map(|beats| beats * HEARTBEAT_ALONE_MS),
-        _ => [
-            timing.heartbeat_interval_ms,
-            timing.election_timeout_min_ms,
-            timing.election_timeout_max_ms,
-        ],
-    };
-    ConsensusConfig {
-        cluster_name: config.name(),
-        heartbeat_ms,
-        election_timeout_min_ms,
-        election_timeout_max_ms,
-        checkpoint_every_entries: interval,
-        // Catching up by snapshot costs the whole chain; catching up by entries costs only what a peer has missed.
-        keep_entries: match config.members.len() {
-            1 => interval.min(KEPT_ENTRIES_ALONE),
-            _ => interval,
-        },
-        shared_clock: config.is_on_one_machine(),
-        bootstrap_majority: config.bootstrap_majority,
-        // A pruned chain is small, and so is the snapshot that replaces its entries.
-        checkpoint_every_bytes: config
-            .history
-            .keep
-            .map_or(defaults.checkpoint_every_bytes, |_| PRUNED_PART_BYTES),
-        ..defaults
-    }
 }

@@ -27,7 +27,7 @@ use praline_consensus::ClusterId;
 use praline_net::LocalPeers;
 use praline_replica::{
     api::{Backend as _, ChainEvent},
-    chains::{ChainSettings, ChainSummary},
+    chains::ChainSummary,
     upstream::Upstream,
 };
 use praline_rpc::Restart;
@@ -61,7 +61,8 @@ pub(super) struct Shared {
     pub(super) siblings: praline_replica::Siblings,
     pub(super) engine: EngineThread,
     pub(super) upstream: Arc<dyn Upstream>,
-    pub(super) chains: ChainSettings,
+    pub(super) networks: BTreeMap<String, Arc<dyn Upstream>>,
+    pub(super) chains_refusal: Option<String>,
     pub(super) printer: Printer,
     pub(super) output: Output,
     pub(super) reporter: super::watch::SharedReporter,
@@ -91,6 +92,9 @@ impl Shared {
             printer: &self.printer,
             output: self.output,
             upstream: &self.upstream,
+            networks: &self.networks,
+            chains_refusal: self.chains_refusal.as_deref(),
+            siblings: &self.siblings,
         };
         let (id, place) = (slot.member, (slot.data, self.cluster));
         let member = Box::pin(assemble::assemble(
@@ -102,17 +106,11 @@ impl Shared {
             self.engine.tasks(),
         ))
         .await?;
-        member.replica.join(&self.siblings);
-        self.complete(&member);
-        Ok(member)
-    }
-
-    /// Gives a member the settings that depend on the final accounts.
-    pub(super) fn complete(&self, member: &Member) {
+        // At the first start, the accounts are not final yet.
         if let Some(declared) = &self.declared {
-            member.replica.declare_config(declared.declaration.clone());
-            member.replica.run_chains(self.chains.clone());
+            member.replica.complete(Some(declared.declaration.clone()));
         }
+        Ok(member)
     }
 
     /// Reports lost members and new leaders, to the member's clients and in the terminal.

@@ -128,7 +128,7 @@ impl Banner<'_> {
         if let Some(node) = self.nodes.first()
             && like.is_some_and(|like| like.persona().starts_like_ganache)
         {
-            if !self.config.local.habits.is_of_older_release {
+            if like != Some(praline_rpc::Like::Ganache6) {
                 printer.text(format!("RPC Listening on {}", node.rpc));
             } else if printer.format() == Format::Quiet {
                 // ganache 6 prints this line in any case, so scripts wait for it.

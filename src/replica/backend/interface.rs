@@ -1,11 +1,13 @@
 //! Defines the interface of a member for the RPC server and other callers.
 
 use crate::{
-    CertificateError, EventHook,
+    CertificateError, EventHook, Replica,
     api::{ClusterStatus, MemberChange, MembershipError, ReadError, WriteError},
     branch::{BranchError, BranchPoint},
     certificate::Certificate,
     chains::Chains,
+    chaos::ChaosUrl,
+    failure_watch::FailureWatch,
     observer::Observer,
     peers::Peers,
     upstream::{ForkTarget, Upstream, UpstreamError},
@@ -28,7 +30,8 @@ use std::{
     time::Duration,
 };
 
-/// A member of a cluster, as its RPC server uses it.
+/// A chain, as an RPC server uses it. A wrapper can change each of these methods, and the methods
+/// of [`dyn Backend`](#impl-dyn+Backend) pass it by.
 pub trait Backend: Send + Sync + fmt::Debug + 'static {
     /// Commits and applies a command. `Ok` means that a majority has committed it and this node has
     /// applied it. With a `request`, it happens once for all members that are given that id. The
@@ -38,10 +41,27 @@ pub trait Backend: Send + Sync + fmt::Debug + 'static {
         command: Command,
         request: Option<RequestId>,
     ) -> BoxFuture<'_, Result<Outcome, WriteError>>;
-    /// Submits a write without an id.
-    fn write(&self, write: Write) -> BoxFuture<'_, Result<Outcome, WriteError>> {
-        self.submit(write.into(), None)
-    }
+    /// Replaces the chain with a fork of an upstream network, once for a `request`.
+    fn fork(
+        &self,
+        target: ForkTarget,
+        request: Option<RequestId>,
+    ) -> BoxFuture<'_, Result<(), WriteError>>;
+    /// Moves a fork to a newer block, by default the newest one, and keeps its changes. A dry run
+    /// only reports.
+    fn refresh(
+        &self,
+        block: Option<String>,
+        is_dry: bool,
+        request: Option<RequestId>,
+    ) -> BoxFuture<'_, Result<RefreshReport, WriteError>>;
+    /// Adds facts of the upstream network to the log. If some guessed keys are cached, only those
+    /// are added, and the caller runs its call again.
+    fn fetch_facts(
+        &self,
+        keys: Vec<FactKey>,
+        certainty: Certainty,
+    ) -> BoxFuture<'_, Result<(), WriteError>>;
     /// Returns the chain, at least as new as everything acknowledged before the call. With `reads = "local"`, this is
     /// the local head. The call has a time limit.
     fn read(&self) -> BoxFuture<'_, Result<Arc<Chain>, ReadError>>;
@@ -51,131 +71,116 @@ pub trait Backend: Send + Sync + fmt::Debug + 'static {
     fn archive(&self) -> &Arc<Archive>;
     /// Returns the state of the cluster, as this node sees it.
     fn status(&self) -> ClusterStatus;
-    /// Returns the random id that the cluster drew at its first start.
-    fn cluster_id(&self) -> Option<B256> {
-        None
+    /// Returns the wall clock for pending blocks, Unix milliseconds.
+    fn now_ms(&self) -> u64;
+    /// Returns the member that runs the chain; `None` for a stored chain that is only read.
+    fn member(&self) -> Option<&Replica>;
+
+    /// Submits a write without an id.
+    fn write(&self, write: Write) -> BoxFuture<'_, Result<Outcome, WriteError>> {
+        self.submit(write.into(), None)
     }
-    /// Returns the signatures of a quorum for a block of this node's chain. The call has a time limit.
-    fn certificate(
+}
+
+/// What only a running member can do. Each method calls that of [`Replica`] with the same name.
+#[expect(
+    missing_docs,
+    reason = "the methods of `Replica` have the descriptions"
+)]
+impl dyn Backend {
+    pub fn cluster_id(&self) -> Option<B256> {
+        self.member()?.cluster_id()
+    }
+
+    pub async fn certificate(
         &self,
         block: Arc<BlockRecord>,
-    ) -> BoxFuture<'_, Result<Arc<Certificate>, CertificateError>> {
-        drop(block);
-        Box::pin(async { Err(CertificateError::NoKey) })
+    ) -> Result<Arc<Certificate>, CertificateError> {
+        let member = self.member().ok_or(CertificateError::NoKey)?;
+        member.certificate(block).await
     }
-    /// Changes the members or the leader, through the leader. Returns the id of the affected member. The call has a
-    /// time limit.
-    fn change_members(
-        &self,
-        change: MemberChange,
-    ) -> BoxFuture<'_, Result<MemberId, MembershipError>>;
-    /// Adds facts of the upstream network to the log. If some guessed keys are cached, only those
-    /// are added, and the caller runs its call again.
-    fn fetch_facts(
-        &self,
-        keys: Vec<FactKey>,
-        certainty: Certainty,
-    ) -> BoxFuture<'_, Result<(), WriteError>> {
-        drop((keys, certainty));
-        Box::pin(async { Err(UpstreamError::NoUrl.into()) })
+
+    pub async fn change_members(&self, change: MemberChange) -> Result<MemberId, MembershipError> {
+        let member = self.member();
+        let member = member.ok_or(MembershipError::NotLeader { leader: None })?;
+        member.change_members(change).await
     }
-    /// Replaces the chain with a fork of an upstream network.
-    fn fork(&self, target: ForkTarget) -> BoxFuture<'_, Result<(), WriteError>> {
-        drop(target);
-        Box::pin(async { Err(UpstreamError::NoUrl.into()) })
-    }
-    /// Forwards a call to the upstream network, and returns its result as JSON.
-    fn call_upstream(
+
+    pub async fn call_upstream(
         &self,
         method: String,
         params: String,
-    ) -> BoxFuture<'_, Result<String, UpstreamError>> {
-        drop((method, params));
-        Box::pin(async { Err(UpstreamError::NoUrl) })
+    ) -> Result<String, UpstreamError> {
+        let member = self.member().ok_or(UpstreamError::NoUrl)?;
+        member.call_upstream(method, params).await
     }
-    /// Changes the URL of the upstream network on all members.
-    fn set_upstream_url(&self, url: String) -> BoxFuture<'_, Result<(), UpstreamError>> {
-        drop(url);
-        Box::pin(async { Err(UpstreamError::NoUrl) })
+
+    pub async fn set_upstream_url(&self, url: String) -> Result<(), UpstreamError> {
+        let member = self.member().ok_or(UpstreamError::NoUrl)?;
+        member.set_upstream_url(url).await
     }
-    /// Adds a chaos URL of this member, by the number of its id. It can change the chain while it lives.
-    fn add_chaos_url(&self, _number: u64, _url: Weak<dyn crate::chaos::ChaosUrl>) {}
-    /// Returns this member's own connection to the upstream network.
-    fn upstream(&self) -> Option<Arc<dyn Upstream>> {
-        None
+
+    pub fn add_chaos_url(&self, number: u64, url: Weak<dyn ChaosUrl>) {
+        if let Some(member) = self.member() {
+            member.add_chaos_url(number, url);
+        }
     }
-    /// Returns the chain of [`Self::read`] with its history, from which branches can begin.
-    fn branch_point(&self) -> BoxFuture<'_, Result<BranchPoint, BranchError>> {
-        Box::pin(async { Err(BranchError::Unsupported) })
+
+    pub fn upstream(&self) -> Option<Arc<dyn Upstream>> {
+        self.member()?.upstream()
     }
-    /// Calls `hook` after each event, before the chain sends the next one. So a reader of a bounded channel can empty
-    /// it at any speed of mining. A backend without this method never calls it.
-    fn after_each_event(&self, hook: EventHook) {
-        drop(hook);
+
+    pub async fn branch_point(&self) -> Result<BranchPoint, BranchError> {
+        let member = self.member().ok_or(BranchError::Unsupported)?;
+        member.branch_point().await
     }
-    /// Sets the observer of this chain. A second call has no effect.
-    fn observe(&self, observer: Weak<dyn Observer>) {
-        drop(observer);
+
+    pub fn after_each_event(&self, hook: EventHook) {
+        if let Some(member) = self.member() {
+            member.after_each_event(hook);
+        }
     }
-    /// Begins to collect the failed transactions that this node applies, if the backend can.
-    fn watch_failures(&self) -> Option<Arc<crate::failure_watch::FailureWatch>> {
-        None
+
+    pub fn observe(&self, observer: Weak<dyn Observer>) {
+        if let Some(member) = self.member() {
+            member.observe(observer);
+        }
     }
-    /// Sends a message to the observer of another member, which first applies what this one has. The response is
-    /// empty if the member has no observer, and `None` if it does not respond within `limit`.
-    fn ask_observer(
+
+    pub fn watch_failures(&self) -> Option<Arc<FailureWatch>> {
+        self.member().map(Replica::watch_failures)
+    }
+
+    pub async fn ask_observer(
         &self,
         member: MemberId,
         message: String,
         limit: Duration,
-    ) -> BoxFuture<'_, Option<String>> {
-        drop((member, message, limit));
-        Box::pin(async { None })
+    ) -> Option<String> {
+        self.member()?.ask_observer(member, message, limit).await
     }
-    /// Returns the history that this member keeps as the leader.
-    fn kept_history(&self) -> KeepHistory {
-        KeepHistory::default()
+
+    pub fn kept_history(&self) -> KeepHistory {
+        self.member().map_or_default(Replica::kept_history)
     }
-    /// Returns the other members; `None` for a single node and a branch.
-    fn peers(&self) -> Option<Peers> {
-        None
+
+    pub fn keeps_wallets(&self) -> bool {
+        self.member().is_some_and(Replica::keeps_wallets)
     }
-    /// Returns the named chains, if this is the main chain of a member that serves them.
-    fn chains(&self) -> Option<Chains> {
-        None
+
+    pub fn peers(&self) -> Option<Peers> {
+        self.member()?.peers()
     }
-    /// Moves a fork to a newer block, by default the newest one, and keeps its changes. A dry run only reports.
-    fn refresh(
-        &self,
-        _block: Option<String>,
-        _is_dry: bool,
-    ) -> BoxFuture<'_, Result<RefreshReport, WriteError>> {
-        Box::pin(async { Err(UpstreamError::NoUrl.into()) })
+
+    pub fn chains(&self) -> Option<Chains> {
+        self.member()?.chains()
     }
-    /// Forks once for all members that are given the same id.
-    fn fork_once(
-        &self,
-        target: ForkTarget,
-        _request: RequestId,
-    ) -> BoxFuture<'_, Result<(), WriteError>> {
-        self.fork(target)
+
+    pub fn memory_shortage(&self) -> Option<String> {
+        self.member()?.memory_shortage()
     }
-    /// Moves a fork once for all members that are given the same id.
-    fn refresh_once(
-        &self,
-        block: Option<String>,
-        _request: RequestId,
-    ) -> BoxFuture<'_, Result<RefreshReport, WriteError>> {
-        self.refresh(block, false)
+
+    pub fn warnings(&self) -> Vec<String> {
+        self.member().map_or_default(Replica::warnings)
     }
-    /// Describes the member whose lack of memory blocks writes.
-    fn memory_shortage(&self) -> Option<String> {
-        None
-    }
-    /// Returns what an operator should look at, such as a wrong clock.
-    fn warnings(&self) -> Vec<String> {
-        Vec::new()
-    }
-    /// Returns the wall clock for pending blocks, Unix milliseconds.
-    fn now_ms(&self) -> u64;
 }

@@ -27,15 +27,18 @@ fn spared_history(policy: &Policy, own: MemberId) -> impl Iterator<Item = String
 }
 
 impl Replica {
-    /// Tells the member what its config says, once. [`Self::share_config`] tells the others.
-    pub fn declare_config(&self, mut config: Declaration) {
-        let has_peers = self.0.config.members.len() > 1;
-        self.change_policy(|sources| {
-            if sources.own.is_none() {
+    /// Completes the member's start with what its config declares, which [`Self::share_config`]
+    /// tells the others. This cannot be a setting, because a random mnemonic is known only once the
+    /// cluster runs. Named chains need the accounts, so the member serves them from now on.
+    pub fn complete(&self, declaration: Option<Declaration>) {
+        if let Some(mut config) = declaration {
+            let has_peers = self.0.config.members.len() > 1;
+            self.0.shared.policy.change(|sources| {
                 sources.private_keys = (!has_peers).then(|| mem::take(&mut config.keys));
                 sources.own = Some(config);
-            }
-        });
+            });
+        }
+        self.run_chains();
     }
 
     /// Returns whether the log, as far as it is applied here, lacks something of this member's config.
@@ -128,12 +131,5 @@ impl Replica {
         self.submit(Extension::Policy(Arc::new(change)).into(), None)
             .await
             .map(drop)
-    }
-
-    /// Changes the member's own part of the settings. Only the main chain does that, for all chains.
-    pub(crate) fn change_policy(&self, change: impl FnOnce(&mut crate::policy::Sources)) {
-        if self.0.shared.chains.is_some() {
-            self.0.shared.policy.change(change);
-        }
     }
 }

@@ -23,7 +23,7 @@ use praline_chain::{
 use praline_types::{Member, MemberId, majority};
 use std::{
     collections::{BTreeMap, HashMap, VecDeque},
-    sync::{Arc, OnceLock},
+    sync::Arc,
     time::Duration,
 };
 
@@ -69,10 +69,10 @@ pub enum CertificateError {
 }
 
 /// Signs statements and caches certificates.
-#[derive(Default, derive_more::Debug)]
+#[derive(derive_more::Debug)]
 #[debug("Certifier")]
 pub(crate) struct Certifier {
-    key: OnceLock<(B256, Sign)>,
+    key: Option<(B256, Sign)>,
     cache: Mutex<Cache>,
 }
 
@@ -93,15 +93,16 @@ pub(crate) struct CertifierContext<'a> {
 }
 
 impl Certifier {
-    /// Sets the key of this node, once.
-    pub(crate) fn set_key(&self, cluster_id: B256, sign: Sign) {
-        // A second call has no effect.
-        let _ = self.key.set((cluster_id, sign));
+    pub(crate) fn new(config_id: B256, sign: Option<Sign>) -> Self {
+        Self {
+            key: sign.map(|sign| (config_id, sign)),
+            cache: Mutex::default(),
+        }
     }
 
     /// Signs a block of this node's chain. Returns `None` without a key, or if the block is not applied here.
     pub(crate) fn sign(&self, archive: &Archive, number: u64, hash: B256) -> Option<B512> {
-        let (cluster_id, sign) = self.key.get()?;
+        let (cluster_id, sign) = self.key.as_ref()?;
         let block = archive.block_by_hash(hash).ok().flatten()?;
         if block.header.number != number {
             return None;
@@ -116,7 +117,7 @@ impl Certifier {
         block: &BlockRecord,
         around: CertifierContext<'_>,
     ) -> Result<Arc<Certificate>, CertificateError> {
-        let (cluster_id, sign) = self.key.get().ok_or(CertificateError::NoKey)?;
+        let (cluster_id, sign) = self.key.as_ref().ok_or(CertificateError::NoKey)?;
         let statement = statement(*cluster_id, block, around.archive)?;
         let members = around.voters.values().map(|member| CertifiedMember {
             name: member.name.clone(),

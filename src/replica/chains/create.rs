@@ -177,7 +177,7 @@ impl Chains {
     /// Checks that some member has a URL of a new chain's network.
     async fn check_network(&self, recipe: &Recipe) -> Result<(), ChainError> {
         let inner = &self.main.0;
-        let mut known = BTreeSet::from_iter(inner.shared.policy.own_networks());
+        let mut known = BTreeSet::from_iter(inner.router.own_networks());
         let Some(name) = recipe
             .network
             .as_ref()
@@ -231,12 +231,11 @@ impl Chains {
         let Some((dump, _)) = &new.copied else {
             return match &new.recipe.network {
                 Some(_) => {
-                    chain
-                        .fork(ForkTarget {
-                            block: new.recipe.block.map(|block| block.to_string()),
-                            ..ForkTarget::default()
-                        })
-                        .await
+                    let target = ForkTarget {
+                        block: new.recipe.block.map(|block| block.to_string()),
+                        ..ForkTarget::default()
+                    };
+                    chain.fork(target, None).await
                 }
                 None => {
                     chain

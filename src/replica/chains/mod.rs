@@ -32,6 +32,7 @@ use crate::{
     Replica, StartError,
     api::{Backend as _, ReadError, WriteError},
     branch::{BranchError, BranchPoint},
+    config::MemberSettings,
     snapshot::WireStored,
     start::{COPY_PAUSE, Prepared},
 };
@@ -133,24 +134,24 @@ pub struct Chains {
 }
 
 impl Prepared {
-    /// Sets the memory for named chains, before the log wakes any. A store in memory gets as much again by default.
-    pub fn limit_chains(&self, memory_bytes: u64, is_store_in_memory: bool) {
-        self.shared
-            .policy
-            .change(|sources| sources.store_bytes_max = is_store_in_memory.then_some(memory_bytes));
+    /// Applies the settings that the log's entries depend on, before the log wakes any chain.
+    pub(crate) fn configure(&self, settings: &MemberSettings) {
+        let chains = settings.chains.clone().unwrap_or_default();
         if let Some(set) = &self.shared.chains {
-            set.memory_bytes_max.store(memory_bytes, Relaxed);
+            set.memory_bytes_max.store(chains.memory_bytes_max, Relaxed);
         }
+        self.shared.policy.change(|sources| {
+            sources.keep = settings.keep;
+            sources.chains = chains;
+        });
     }
 }
 
 impl Replica {
-    /// Lets this member serve named chains, once. Without this call it only applies their entries.
-    pub fn run_chains(&self, settings: ChainSettings) {
-        self.change_policy(|sources| {
-            sources.chains.get_or_insert(settings);
-        });
-        if let Some(set) = &self.0.shared.chains
+    /// Begins to serve named chains, if the settings ask for that.
+    pub(crate) fn run_chains(&self) {
+        if self.0.config.chains.is_some()
+            && let Some(set) = &self.0.shared.chains
             && set.run(self)
         {
             self.0

@@ -15,9 +15,11 @@ use super::{
 use crate::{
     Applier, EventSink, Prepared, Replica, StartError,
     api::ChainEvent,
+    config::MemberParts,
     environment::{BranchEnvironment, Environment},
     shared::Shared,
     start::{Beside, Inner, load_or_begin},
+    upstream::Upstream,
 };
 use alloy::primitives::Bytes;
 use futures::channel::oneshot;
@@ -119,7 +121,7 @@ impl ChainSet {
         })
     }
 
-    pub(super) fn is_running(&self) -> bool {
+    pub(crate) fn is_running(&self) -> bool {
         self.running.get().is_some()
     }
 
@@ -294,10 +296,7 @@ impl ChainSet {
         let Some(main) = self.running.get().and_then(Weak::upgrade) else {
             return;
         };
-        let (shared, settings) = (
-            &chain.shared,
-            Arc::clone(&main.shared.policy.in_force().chains),
-        );
+        let shared = &chain.shared;
         if let Some(contact) = main.shared.contact.get() {
             shared.contact.get_or_init(|| Arc::clone(contact));
         }
@@ -311,9 +310,21 @@ impl ChainSet {
             store: Arc::clone(&chain.store),
             set: main.shared.chains.as_ref().map_or_default(Arc::downgrade),
         };
-        let environment: Arc<dyn Environment> = Arc::new(BranchEnvironment {
-            node: Arc::clone(&main.environment),
+        let recipe = &chain.listing.recipe;
+        let upstream = recipe.network.as_deref().and_then(|name| match name {
+            MAIN => main.router.fetcher.own.as_ref(),
+            name => main.router.networks.get(name),
         });
+        let network = |upstream| -> Arc<dyn Upstream> {
+            let account = (Arc::clone(&self.ledger), chain.number);
+            Arc::new(Network::new(upstream, recipe, account))
+        };
+        let parts = MemberParts {
+            upstream: upstream.cloned().map(network),
+            ..MemberParts::new(Arc::new(BranchEnvironment {
+                node: Arc::clone(&main.environment),
+            }))
+        };
         let prepared = Prepared {
             shared: Arc::clone(shared),
             spec: Arc::clone(shared.head().configured_spec()),
@@ -322,21 +333,9 @@ impl ChainSet {
         let replica = prepared.start_beside(
             main.config.clone(),
             Arc::new(log),
-            &environment,
+            parts,
             Beside::Named(&main.router),
         );
-        let recipe = &chain.listing.recipe;
-        let upstream = recipe.network.as_deref().and_then(|name| match name {
-            MAIN => main.router.fetcher.own.get(),
-            name => settings.networks.get(name),
-        });
-        if let Some(upstream) = upstream {
-            replica.set_upstream(Arc::new(Network::new(
-                Arc::clone(upstream),
-                recipe,
-                (Arc::clone(&self.ledger), chain.number),
-            )));
-        }
         *chain.replica.lock() = Some(replica);
     }
 

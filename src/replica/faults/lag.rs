@@ -6,25 +6,19 @@
 
 use super::table::Faults;
 use crate::{
-    CertificateError, EventHook,
+    Replica,
     api::{Backend, ChainEvent, ClusterStatus, ReadError, WriteError},
-    branch::{BranchError, BranchPoint},
-    certificate::Certificate,
-    upstream::{ForkTarget, Upstream, UpstreamError},
+    upstream::ForkTarget,
 };
-use alloy::primitives::B256;
 use futures::future::{BoxFuture, Either, FutureExt, pending, select};
 use parking_lot::Mutex;
 use praline_chain::{
     Chain,
     archive::Archive,
-    block::BlockRecord,
     command::{Command, Outcome},
     facts::{Certainty, FactKey},
     refresh::RefreshReport,
 };
-use praline_consensus::{MemberChange, MembershipError};
-use praline_types::MemberId;
 use praline_types::RequestId;
 use std::{
     collections::VecDeque,
@@ -98,26 +92,8 @@ impl Backend for LaggingBackend {
         self.inner.archive()
     }
 
-    fn cluster_id(&self) -> Option<B256> {
-        self.inner.cluster_id()
-    }
-
     fn status(&self) -> ClusterStatus {
         self.inner.status()
-    }
-
-    fn certificate(
-        &self,
-        block: Arc<BlockRecord>,
-    ) -> BoxFuture<'_, Result<Arc<Certificate>, CertificateError>> {
-        self.inner.certificate(block)
-    }
-
-    fn change_members(
-        &self,
-        change: MemberChange,
-    ) -> BoxFuture<'_, Result<MemberId, MembershipError>> {
-        self.inner.change_members(change)
     }
 
     fn fetch_facts(
@@ -128,97 +104,25 @@ impl Backend for LaggingBackend {
         self.inner.fetch_facts(keys, certainty)
     }
 
-    fn fork(&self, target: ForkTarget) -> BoxFuture<'_, Result<(), WriteError>> {
-        self.inner.fork(target)
-    }
-
-    fn fork_once(
+    fn fork(
         &self,
         target: ForkTarget,
-        request: RequestId,
+        request: Option<RequestId>,
     ) -> BoxFuture<'_, Result<(), WriteError>> {
-        self.inner.fork_once(target, request)
-    }
-
-    fn refresh_once(
-        &self,
-        block: Option<String>,
-        request: RequestId,
-    ) -> BoxFuture<'_, Result<RefreshReport, WriteError>> {
-        self.inner.refresh_once(block, request)
-    }
-
-    fn call_upstream(
-        &self,
-        method: String,
-        params: String,
-    ) -> BoxFuture<'_, Result<String, UpstreamError>> {
-        self.inner.call_upstream(method, params)
-    }
-
-    fn set_upstream_url(&self, url: String) -> BoxFuture<'_, Result<(), UpstreamError>> {
-        self.inner.set_upstream_url(url)
-    }
-
-    fn add_chaos_url(&self, number: u64, url: std::sync::Weak<dyn crate::chaos::ChaosUrl>) {
-        self.inner.add_chaos_url(number, url);
-    }
-
-    fn upstream(&self) -> Option<Arc<dyn Upstream>> {
-        self.inner.upstream()
-    }
-
-    fn branch_point(&self) -> BoxFuture<'_, Result<BranchPoint, BranchError>> {
-        self.inner.branch_point()
-    }
-
-    fn observe(&self, observer: std::sync::Weak<dyn crate::observer::Observer>) {
-        self.inner.observe(observer);
-    }
-
-    fn watch_failures(&self) -> Option<Arc<crate::failure_watch::FailureWatch>> {
-        self.inner.watch_failures()
-    }
-
-    fn ask_observer(
-        &self,
-        member: MemberId,
-        message: String,
-        limit: std::time::Duration,
-    ) -> BoxFuture<'_, Option<String>> {
-        self.inner.ask_observer(member, message, limit)
-    }
-
-    fn after_each_event(&self, hook: EventHook) {
-        self.inner.after_each_event(hook);
-    }
-
-    fn peers(&self) -> Option<crate::peers::Peers> {
-        self.inner.peers()
-    }
-
-    fn chains(&self) -> Option<crate::chains::Chains> {
-        self.inner.chains()
+        self.inner.fork(target, request)
     }
 
     fn refresh(
         &self,
         block: Option<String>,
         is_dry: bool,
+        request: Option<RequestId>,
     ) -> BoxFuture<'_, Result<RefreshReport, WriteError>> {
-        self.inner.refresh(block, is_dry)
+        self.inner.refresh(block, is_dry, request)
     }
 
-    fn memory_shortage(&self) -> Option<String> {
-        self.inner.memory_shortage()
-    }
-
-    fn warnings(&self) -> Vec<String> {
-        self.inner.warnings()
-    }
-
-    fn kept_history(&self) -> praline_chain::pruning::KeepHistory {
-        self.inner.kept_history()
+    fn member(&self) -> Option<&Replica> {
+        self.inner.member()
     }
 
     fn now_ms(&self) -> u64 {

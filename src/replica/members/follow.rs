@@ -5,7 +5,7 @@
 //! A new member may connect at once. A removed one keeps its connections for [`REMOVAL_GRACE`], so that it receives the
 //! response to its request.
 
-use crate::{config::ReplicaConfig, environment::Environment};
+use crate::{config::MemberSettings, environment::Environment};
 use openraft::AsyncRuntime;
 use praline_consensus::{Consensus, Membership};
 use praline_types::{Member, MemberId};
@@ -24,9 +24,9 @@ pub struct MembersChange {
 }
 
 /// Follows the members in the log until the consensus stops, and calls `on_change` with each change.
-pub fn follow_members<RT: AsyncRuntime>(
+pub(crate) fn follow_members<RT: AsyncRuntime>(
     consensus: &Consensus<RT>,
-    config: ReplicaConfig,
+    config: Arc<MemberSettings>,
     environment: &Arc<dyn Environment>,
     on_change: impl Fn(MembersChange) + Send + Sync + 'static,
 ) {
@@ -65,7 +65,7 @@ pub fn follow_members<RT: AsyncRuntime>(
 }
 
 struct Follower {
-    config: ReplicaConfig,
+    config: Arc<MemberSettings>,
     known: Option<Membership>,
 }
 

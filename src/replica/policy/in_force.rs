@@ -65,7 +65,7 @@ impl InForce {
                 KeepHistory::default()
             }
         };
-        let mut chains = sources.chains.clone().unwrap_or_default();
+        let mut chains = sources.chains.clone();
         let named = values
             .keys()
             .filter_map(|name| name.strip_prefix(names::CHAIN_PREFIX));
@@ -84,17 +84,17 @@ impl InForce {
         chains.bytes_max = number(names::CHAIN_BYTES_MAX).unwrap_or(chains.bytes_max);
         chains.ttl_ms =
             number(names::CHAIN_TTL).map_or(chains.ttl_ms, |seconds| seconds.saturating_mul(1000));
+        let store_bytes_max = chains.is_store_in_memory.then_some(chains.memory_bytes_max);
         Self {
             keep: sources
                 .keep
                 .unwrap_or_else(|| kept(values.get(names::KEEP_BLOCKS))),
             chains: Arc::new(chains),
             chains_disk_bytes_max: number(names::CHAINS_DISK_BYTES_MAX)
-                .or(sources.store_bytes_max)
+                .or(store_bytes_max)
                 .unwrap_or(CHAINS_DISK_BYTES_DEFAULT),
             may_delete,
-            after_reset: (sources.after_reset.clone())
-                .unwrap_or_else(|| spec::after_reset(&sources.first, &asked)),
+            after_reset: spec::after_reset(&sources.first, &asked),
             asked,
             adopted: (undeclared.is_none() && policy.is_complete())
                 .then(|| Arc::new(Adopted::of(&policy))),

@@ -28,13 +28,10 @@ pub(crate) struct Sources {
     pub(crate) own: Option<Declaration>,
     /// The keys of a node without peers, which stay out of its log.
     pub(crate) private_keys: Option<Keys>,
-    /// Settings that the embedder of a replica has set directly. They apply while this member leads.
-    pub(crate) after_reset: Option<Vec<Cheat>>,
+    /// See [`MemberSettings::keep`](crate::MemberSettings::keep).
     pub(crate) keep: Option<KeepHistory>,
     /// The member's own settings for named chains, and the defaults of the cluster's.
-    pub(crate) chains: Option<ChainSettings>,
-    /// The room for named chains in a store that is in memory.
-    pub(crate) store_bytes_max: Option<u64>,
+    pub(crate) chains: ChainSettings,
 }
 
 #[derive(Debug)]
@@ -60,10 +57,8 @@ impl ChainPolicy {
             has_random_mnemonic: chain.appendix().random_accounts.is_some(),
             own: None,
             private_keys: None,
-            after_reset: None,
             keep: None,
-            chains: None,
-            store_bytes_max: None,
+            chains: ChainSettings::default(),
         };
         Self {
             cluster: Arc::new(Mutex::new(State {
@@ -108,11 +103,6 @@ impl ChainPolicy {
     pub(crate) fn is_on_demand(&self) -> bool {
         self.chain_name()
             .is_some_and(|name| !self.in_force().chains.configured.contains_key(name))
-    }
-
-    /// Returns the names of the networks for which this member has a URL.
-    pub(crate) fn own_networks(&self) -> Vec<String> {
-        self.in_force().chains.networks.keys().cloned().collect()
     }
 
     pub(crate) fn kept_history(&self) -> KeepHistory {

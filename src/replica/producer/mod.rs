@@ -58,7 +58,7 @@ pub(super) fn start(
     log: Arc<dyn ReplicatedLog>,
     environment: &Arc<dyn Environment>,
     shared: Arc<Shared>,
-    config: &crate::config::ReplicaConfig,
+    config: &crate::config::MemberSettings,
     pace: Option<Arc<Pace>>,
 ) -> (Submissions, WantedFacts) {
     let (submissions, queue) = Submissions::new();
@@ -68,6 +68,7 @@ pub(super) fn start(
         environment: Arc::clone(environment),
         shared,
         limits: Arc::clone(&config.limits),
+        keeps_wallets: config.keeps_wallets,
         build_ms: config.timeout_ms / BUILD_SHARE,
         pace,
     };

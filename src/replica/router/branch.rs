@@ -82,7 +82,7 @@ impl Router {
         let (Some(url), Some(reason)) = (&target.url, self.fixed_url()) else {
             return Ok(target);
         };
-        if !self.fetcher.own.get().is_some_and(|own| own.uses(url)) {
+        if !self.fetcher.own.as_ref().is_some_and(|own| own.uses(url)) {
             // No error of the upstream node, which a client would retry.
             return Err(Rejection::InvalidValue(reason.to_owned()));
         }

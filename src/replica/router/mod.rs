@@ -24,6 +24,7 @@ use crate::{
     producer::{Submissions, too_large},
     read_index::{ReadIndex, ask, unavailable},
     shared::{PATIENCE_MS, Shared},
+    upstream::Upstream,
 };
 use alloy::consensus::Transaction as _;
 use attempts::Attempts;
@@ -46,6 +47,7 @@ use praline_types::{
     failpoint::{self, Failpoint},
 };
 use std::{
+    collections::BTreeMap,
     sync::{Arc, atomic::Ordering::Relaxed},
     time::Duration,
 };
@@ -84,6 +86,8 @@ pub(super) struct Router {
     pub(super) limits: Arc<NodeLimits>,
     pub(super) certifier: Arc<Certifier>,
     pub(super) fetcher: Fetcher,
+    /// The networks that named chains may fork, by name.
+    pub(super) networks: Arc<BTreeMap<String, Arc<dyn Upstream>>>,
     pub(super) pace: Option<Arc<Pace>>,
     /// The memory for large writes of other nodes, whose clients may have disconnected.
     pub(super) forwarded: ByteBudget,

@@ -55,6 +55,14 @@ impl Router {
         }
     }
 
+    /// Returns the names of the networks for which this member has a URL, once it serves chains.
+    pub(crate) fn own_networks(&self) -> Vec<String> {
+        match &self.shared.chains {
+            Some(chains) if chains.is_running() => self.networks.keys().cloned().collect(),
+            _ => Vec::new(),
+        }
+    }
+
     /// Returns the leader's read index for a peer, or the leader's id.
     async fn read_index(&self) -> Result<LogIndex, Option<MemberId>> {
         if let Some(index) = by_lease(&*self.log, &self.shared) {
@@ -154,7 +162,7 @@ impl Router {
                 Some(listener) => listener.respond(message).await,
                 None => Bytes::new(),
             }),
-            Request::Networks => Response::Networks(self.shared.policy.own_networks()),
+            Request::Networks => Response::Networks(self.own_networks()),
             Request::Chain(id, inner) => {
                 return self.serve_chain(id, inner, encoded).await;
             }

@@ -112,10 +112,10 @@ async fn a_branch_goes_back_below_its_beginning_and_has_branches() {
 async fn an_earlier_point_has_the_blocks_up_to_it() {
     let cluster = used_cluster().await;
     let point = cluster.node(2).branch_point().await.unwrap();
-    let branch = start(&point.earlier(95).await.unwrap());
+    let branch = start(&point.earlier(95).unwrap());
     assert_eq!(history(&branch), history(cluster.node(2))[..=5]);
     branch.write(raw(&cluster, 0, 5)).await.unwrap();
-    assert!(point.earlier(101).await.is_err());
+    assert!(point.earlier(101).is_err());
 }
 
 #[tokio::test]
@@ -234,9 +234,13 @@ impl Upstream for Network {
 }
 
 async fn forked_cluster() -> (TestCluster, Arc<Network>) {
-    let (cluster, network) = (cluster(), Arc::new(Network::default()));
-    cluster.node(1).set_upstream(network.clone());
-    cluster.node(1).fork(ForkTarget::default()).await.unwrap();
+    let network = Arc::new(Network::default());
+    let cluster = connected(1, network.clone());
+    cluster
+        .node(1)
+        .fork(ForkTarget::default(), None)
+        .await
+        .unwrap();
     (cluster, network)
 }
 
@@ -279,7 +283,7 @@ async fn a_new_branch_of_a_fork_leaves_the_pool_alone() {
         main.write(write).await.unwrap();
     }
     let point = main.branch_point().await.unwrap();
-    let earlier = point.earlier(1).await.unwrap();
+    let earlier = point.earlier(1).unwrap();
     for (point, wanted) in [(&point, (1_003, 1)), (&earlier, (1_002, 0))] {
         let branch = start(point);
         branch.write(Write::Cheat(Cheat::Snapshot)).await.unwrap();
@@ -324,12 +328,12 @@ async fn a_branch_stays_a_fork_when_the_main_chain_is_none() {
         url: Some(url),
         ..ForkTarget::default()
     };
-    let refused = branch.fork(elsewhere).await;
+    let refused = branch.fork(elsewhere, None).await;
     assert!(matches!(
         refused,
         Err(WriteError::Rejected(Rejection::InvalidValue(_)))
     ));
-    branch.fork(ForkTarget::default()).await.unwrap();
+    branch.fork(ForkTarget::default(), None).await.unwrap();
     assert_eq!(branch.local().head().header.number, 1_000);
     assert!(main.local().fork().is_none());
 }

@@ -110,19 +110,18 @@ impl Upstream for EmptyNetwork {
 }
 
 /// Returns the error of a fork that has replaced the chain despite that error.
-async fn error_after_fork(cluster: &TestCluster, network: EmptyNetwork) -> WriteError {
+async fn error_after_fork(cluster: &TestCluster) -> WriteError {
     let node = cluster.node(1);
-    node.set_upstream(Arc::new(network));
-    let error = node.fork(ForkTarget::default()).await.unwrap_err();
+    let error = node.fork(ForkTarget::default(), None).await.unwrap_err();
     assert_eq!(node.local().head().header.number, FORK_NUMBER, "{error}");
     error
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_fork_that_loses_its_majority_before_the_replay_may_happen() {
-    let cluster = cluster();
+    let cluster = connected(1, Arc::new(EmptyNetwork::default()));
     cluster.break_next(Fault::CommitAndIsolate);
-    let error = error_after_fork(&cluster, EmptyNetwork::default()).await;
+    let error = error_after_fork(&cluster).await;
     assert!(
         matches!(&error, WriteError::Unavailable(unavailable) if unavailable.may_happen),
         "{error}"
@@ -131,10 +130,9 @@ async fn a_fork_that_loses_its_majority_before_the_replay_may_happen() {
 
 #[tokio::test]
 async fn an_extension_gets_the_facts_of_all_its_accounts_in_one_round() {
-    let cluster = cluster();
+    let cluster = connected(1, Arc::new(EmptyNetwork::default()));
     let node = cluster.node(1);
-    node.set_upstream(Arc::new(EmptyNetwork::default()));
-    node.fork(ForkTarget::default()).await.unwrap();
+    node.fork(ForkTarget::default(), None).await.unwrap();
     let before = cluster.entries();
     let addresses = [1, 2, 3].map(|byte| Address::repeat_byte(0xa0 + byte));
     let amount = U256::from(7);
@@ -154,7 +152,7 @@ async fn the_error_of_a_replay_says_that_the_chain_has_forked() {
         nonce: 5,
         unreadable: None,
     };
-    let error = error_after_fork(&cluster(), network).await;
+    let error = error_after_fork(&connected(1, Arc::new(network))).await;
     let text = error.to_string();
     assert!(text.contains("the chain has forked"), "{text}");
 }
@@ -165,7 +163,7 @@ async fn a_replay_that_cannot_read_the_network_does_not_deny_the_fork() {
         nonce: 0,
         unreadable: Some(MINER),
     };
-    let error = error_after_fork(&cluster(), network).await;
+    let error = error_after_fork(&connected(1, Arc::new(network))).await;
     let WriteError::Rejected(Rejection::Upstream { reason, .. }) = error else {
         panic!("{error}");
     };
@@ -177,20 +175,21 @@ async fn a_replay_that_cannot_read_the_network_does_not_deny_the_fork() {
 
 #[tokio::test]
 async fn a_fork_is_not_taken_for_offline_if_the_member_with_the_url_does_not_respond() {
-    let cluster = cluster();
+    let cluster = connected(2, Arc::new(EmptyNetwork::default()));
     cluster.set_membership(Membership {
         members: (1..=3).map(|id| (id, Member::default())).collect(),
         ..Membership::default()
     });
     cluster
         .node(2)
-        .set_upstream(Arc::new(EmptyNetwork::default()));
-    cluster.node(2).fork(ForkTarget::default()).await.unwrap();
+        .fork(ForkTarget::default(), None)
+        .await
+        .unwrap();
     cluster.disconnect(true);
     let before = cluster.entries();
     let error = cluster
         .node(1)
-        .fork(ForkTarget::default())
+        .fork(ForkTarget::default(), None)
         .await
         .unwrap_err();
     assert!(

@@ -1,14 +1,18 @@
 //! Tests resets that one leader begins and another one completes.
 
 use super::*;
+use praline_chain::policy::{Declaration, names};
 
 /// Lets these members fund an account after each reset. Node 2 leads after the next entry.
 fn interrupted(funding: &[u64]) -> TestCluster {
     let cluster = cluster();
+    let funded = serde_json::json!([(to(), U256::from(5))]);
     for node in funding {
-        let (address, balance) = (to(), U256::from(5));
-        let cheats = vec![Cheat::SetBalance { address, balance }];
-        cluster.node(*node).set_after_reset(cheats);
+        cluster.node(*node).complete(Some(Declaration {
+            members: vec![*node],
+            mentioned: [(names::FUNDED.to_owned(), funded.clone())].into(),
+            ..Declaration::default()
+        }));
     }
     cluster.break_next(Fault::CommitAndMove(2));
     cluster

@@ -1,6 +1,6 @@
 //! Members in one process.
 
-use super::{cluster, raw, to};
+use super::{cluster, configured, raw, to};
 use crate::{Siblings, api::Backend as _, testing::TestCluster};
 use alloy::primitives::U256;
 use futures::FutureExt as _;
@@ -10,11 +10,10 @@ use praline_chain::{
 };
 
 fn joined(members: &[u64]) -> TestCluster {
-    let (cluster, siblings) = (cluster(), Siblings::default());
-    for member in members {
-        cluster.node(*member).join(&siblings);
-    }
-    cluster
+    let siblings = Siblings::default();
+    configured(|settings, parts| {
+        parts.siblings = members.contains(&settings.id).then(|| siblings.clone());
+    })
 }
 
 #[tokio::test]

@@ -2,8 +2,8 @@
 
 use super::{ganache, ganache6};
 use crate::{
-    context::{
-        call::Call,
+    context::call::Call,
+    debugger::{
         failures::{names_cause, shown_cause},
         traces::{on_state, run_traced, with_block},
     },
@@ -25,14 +25,15 @@ use std::sync::Arc;
 /// Returns whether a call fails if a transaction that it mines fails.
 pub(super) fn are_reported(call: &Call) -> bool {
     let node = &call.node;
-    node.failures != Failures::InReceipts
+    node.settings.failures != Failures::InReceipts
         && match call.method {
             "eth_sendRawTransaction" | "eth_sendTransaction" | "eth_sendUnsignedTransaction" => {
                 true
             }
-            "personal_sendTransaction" => node.like_older_release,
+            "personal_sendTransaction" => node.settings.like == Some(Like::Ganache6),
             "evm_mine" | "miner_start" => {
-                node.failures == Failures::AsGanache && node.like == Some(Like::Ganache)
+                node.settings.failures == Failures::AsGanache
+                    && matches!(node.settings.like, Some(Like::Ganache | Like::Ganache6))
             }
             _ => false,
         }
@@ -127,8 +128,8 @@ fn report(
     let (node, hash) = (&call.node, *block.transactions[index].hash());
     let failure = transaction_failure(block, index, limits)?
         .ok_or_else(|| RpcError::server(format!("transaction {hash} has failed")))?;
-    let error = match node.failures {
-        Failures::AsGanache if node.like_older_release => {
+    let error = match node.settings.failures {
+        Failures::AsGanache if node.settings.like == Some(Like::Ganache6) => {
             ganache6::errors::runtime_error(hash, &failure)
         }
         Failures::AsGanache => ganache::errors::runtime_error(Some(hash), &failure),

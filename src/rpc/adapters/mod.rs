@@ -20,10 +20,13 @@ mod tests;
 use crate::{
     context::{
         call::{Call, RpcResult},
+        host::Host,
         node::Node,
+        settings::RpcSettings,
     },
     methods::{forked, table::Method},
     protocol::{
+        conventions::Conventions,
         error::{ErrorProfile, Failures, RpcError},
         format::Json,
         like::Like,
@@ -32,8 +35,8 @@ use crate::{
 use exchange::Exchange;
 use futures::{FutureExt as _, future::BoxFuture};
 use persona::{OWN, Persona};
-use praline_chain::command::{Rule, SendRule};
-use praline_chain::{command::Outcome, spec::habits::Habits};
+use praline_chain::command::{Outcome, Rule, SendRule};
+use std::sync::Arc;
 
 /// A function that stands around a method.
 type Translation = fn(Exchange<'_>) -> BoxFuture<'_, RpcResult>;
@@ -47,26 +50,18 @@ macro_rules! translations {
 use translations;
 
 fn persona_of(node: &Node) -> &'static Persona {
-    match node.like {
-        Some(Like::Ganache) if node.like_older_release => &ganache6::PERSONA,
-        like => like.map_or(&OWN, Like::persona),
-    }
+    node.settings.like.map_or(&OWN, Like::persona)
 }
 
 impl Node {
-    /// Returns the node with the behaviour of `--like`, and the errors of `--errors`.
-    pub(crate) fn imitating(
-        mut self,
-        like: Option<Like>,
-        errors: ErrorProfile,
-        habits: Habits,
-    ) -> Self {
-        self.like_older_release = habits.is_of_older_release;
-        (self.like, self.errors) = (like, errors);
-        self.conventions = persona_of(&self).conventions;
-        self.conventions.locates_failures = errors == ErrorProfile::Ganache;
-        self.conventions.infers_causes = errors == ErrorProfile::Hardhat;
-        self
+    /// Creates a node with the behaviour of `--like`, and the errors of `--errors`.
+    pub(crate) fn new(settings: RpcSettings, host: Arc<dyn Host>) -> Self {
+        let conventions = Conventions {
+            locates_failures: settings.errors == ErrorProfile::Ganache,
+            infers_causes: settings.errors == ErrorProfile::Hardhat,
+            ..settings.like.map_or(&OWN, Like::persona).conventions
+        };
+        Self::with_conventions(settings, conventions, host)
     }
 }
 
@@ -83,8 +78,10 @@ pub(crate) fn run<'a>(
     call: Call,
     params: Option<&'a str>,
 ) -> impl Future<Output = RpcResult> + Send + 'a {
-    let node = &call.node;
-    if (node.like, node.errors, node.failures) == (None, ErrorProfile::Geth, Failures::InReceipts) {
+    let settings = &call.node.settings;
+    if (settings.like, settings.errors, settings.failures)
+        == (None, ErrorProfile::Geth, Failures::InReceipts)
+    {
         return forked::run(method, call, params).left_future();
     }
     Box::pin(imitate(method, call, params)).right_future()
@@ -114,7 +111,7 @@ async fn imitate(method: &Method, mut call: Call, params: Option<&str>) -> RpcRe
         None => original.pass().await,
     };
     let result = result.map_err(|error| {
-        let wording = match original.call.node.errors {
+        let wording = match original.call.node.settings.errors {
             ErrorProfile::Geth => None,
             ErrorProfile::Anvil => anvil::errors::of_call(&original, &error),
             ErrorProfile::Ganache => ganache::errors::of_call(&original, &error),
@@ -134,10 +131,12 @@ async fn imitate(method: &Method, mut call: Call, params: Option<&str>) -> RpcRe
 
 /// Gives an error the code and the text of `--errors`, as far as they follow from its cause alone.
 pub(crate) fn styled_error(node: &Node, error: RpcError) -> RpcError {
-    match node.errors {
+    match node.settings.errors {
         ErrorProfile::Geth => error,
         ErrorProfile::Anvil => error.into_anvil(),
-        ErrorProfile::Ganache if node.like_older_release => error.into_ganache6(),
+        ErrorProfile::Ganache if node.settings.like == Some(Like::Ganache6) => {
+            error.into_ganache6()
+        }
         ErrorProfile::Ganache => error.into_ganache(),
         ErrorProfile::Hardhat => error.into_hardhat(),
     }

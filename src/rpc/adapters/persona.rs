@@ -32,6 +32,8 @@ pub struct Persona {
     /// Whether a start does what ganache's does: it locks the accounts on request, mines a block on
     /// top of a fork, and gives an ephemeral chain a network id of its own.
     pub starts_like_ganache: bool,
+    /// Whether it does so as version 6, which reads flags and begins a chain in its own way.
+    pub starts_like_ganache_6: bool,
     /// The habits that the chain itself has to know.
     pub habits: Habits,
     /// The persona whose tables apply to the methods without a row here.
@@ -57,6 +59,7 @@ pub(super) const OWN: Persona = Persona {
     starts_like_anvil: false,
     build_lines: "",
     starts_like_ganache: false,
+    starts_like_ganache_6: false,
     habits: Habits::NONE,
     base: None,
     conventions: Conventions::OWN,
@@ -67,13 +70,9 @@ pub(super) const OWN: Persona = Persona {
 };
 
 impl Persona {
-    /// Returns a persona for each value of `--like`. [`Like`] names only the newest release of each
-    /// node.
+    /// Returns a persona for each value of `--like`.
     pub fn all() -> impl Iterator<Item = &'static Self> {
-        Like::ALL
-            .map(Like::persona)
-            .into_iter()
-            .chain([&ganache6::PERSONA])
+        Like::ALL.map(Like::persona).into_iter()
     }
 
     /// Returns the persona for a value of `--like`.
@@ -104,13 +103,14 @@ impl Persona {
 
 impl Like {
     /// All of them.
-    pub const ALL: [Self; 3] = [Self::Anvil, Self::Ganache, Self::Hardhat];
+    pub const ALL: [Self; 4] = [Self::Anvil, Self::Ganache, Self::Hardhat, Self::Ganache6];
 
     /// Returns what tools expect of this node.
     pub const fn persona(self) -> &'static Persona {
         match self {
             Self::Anvil => &anvil::PERSONA,
             Self::Ganache => &ganache::PERSONA,
+            Self::Ganache6 => &ganache6::PERSONA,
             Self::Hardhat => &hardhat::PERSONA,
         }
     }

@@ -78,16 +78,6 @@ pub(crate) struct Policy {
     pub(crate) anonymous: Anonymous,
 }
 
-impl Default for Policy {
-    fn default() -> Self {
-        Self {
-            cheats: true,
-            remote_admin: false,
-            anonymous: Anonymous::default(),
-        }
-    }
-}
-
 impl Policy {
     pub(crate) fn is_restricted(self) -> bool {
         self.anonymous.is_restricted()

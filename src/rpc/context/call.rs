@@ -5,13 +5,18 @@ use super::{
     access::Access,
     attempt::CallKey,
     caller::Caller,
-    contracts::{Lookup, answers::Patience},
     quota::{Quota, threads_of_connection},
-    report::{narration::local_view, printer::ExecutionPrinter},
     steps::WriteAllowance,
     work::CancelOnDrop,
 };
-use crate::protocol::{error::RpcError, format::Json, limits::Group, params::Budget};
+use crate::{
+    debugger::{
+        contracts::{Lookup, answers::Patience},
+        narration::local_view,
+        printer::ExecutionPrinter,
+    },
+    protocol::{error::RpcError, format::Json, limits::Group, params::Budget},
+};
 use alloy::eips::{BlockId, BlockNumberOrTag};
 use futures::FutureExt as _;
 use praline_chain::{
@@ -66,7 +71,7 @@ pub(crate) struct Call {
     /// The call's right to write; `None` for a method that only reads.
     pub(crate) allowance: Option<Arc<WriteAllowance>>,
     /// The node's uptime at the beginning of the call, if it measures executions.
-    pub(super) began: Duration,
+    pub(crate) began: Duration,
     /// Cancels the blocking work of this call.
     cancel: CancelFlag,
     /// Collects the upstream values that a fork has not fetched yet; see [`Self::collecting`].
@@ -106,6 +111,7 @@ impl Call {
             allowance: None,
             began: context
                 .node
+                .debugger
                 .meter()
                 .map_or(Duration::ZERO, |_| context.node.host.uptime()),
             cancel: CancelFlag::within(&caller.quota.node_limits),
@@ -113,7 +119,7 @@ impl Call {
             retry: None,
             pin: None,
             captured_ms: None,
-            patience: context.node.contracts.patience(),
+            patience: context.node.debugger.contracts.patience(),
         };
         let guard = CancelOnDrop(call.cancel.clone());
         (call, guard)
@@ -139,13 +145,13 @@ impl Call {
             retry: None,
             pin: None,
             captured_ms: None,
-            patience: context.node.contracts.patience(),
+            patience: context.node.debugger.contracts.patience(),
         }
     }
 
     /// Checks a permission that only some uses of the method need. `what` names that use in the error.
     pub(crate) fn check_access_for(&self, what: &str, access: Access) -> Result<(), RpcError> {
-        self.node.policy.check(what, access, &self.caller)
+        self.node.policy().check(what, access, &self.caller)
     }
 
     /// Returns what looks up contracts for this call.
@@ -198,7 +204,7 @@ impl Call {
         };
         let server = self.caller.server_url.as_deref();
         let server = server.map_or_else(configured, str::to_owned);
-        let main = self.node.path.as_deref().unwrap_or_default();
+        let main = self.node.settings.endpoint.as_deref().unwrap_or_default();
         let chain = chain.map_or_default(|name| [CHAIN_PREFIX, name].concat());
         format!("{server}{}{chain}{path}", main.trim_end_matches('/'))
     }
@@ -250,7 +256,7 @@ impl Call {
         captured.source().await?;
 
         let caller = &mut captured.caller;
-        caller.threads = threads_of_connection(&self.node.limits);
+        caller.threads = threads_of_connection(self.node.limits());
         caller.attempt = None;
         caller.session = None;
         caller.gathered = None;

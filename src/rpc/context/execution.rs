@@ -12,7 +12,7 @@ use praline_chain::{
 
 /// Returns the limit on the gas of a call that may name its own.
 pub(crate) fn call_gas(call: &Call, named_gas: Option<u64>) -> CallGas {
-    let mut limit = call.node.limits.call_gas.of(call.group());
+    let mut limit = call.node.limits().call_gas.of(call.group());
     if call.node.conventions.grants_call_gas && limit.takes_any_block && !limit.is_fixed {
         limit.least = limit.least.max(named_gas.unwrap_or(0));
     }

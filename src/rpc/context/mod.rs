@@ -7,17 +7,14 @@ pub(crate) mod attempt;
 pub(crate) mod call;
 pub(crate) mod caller;
 pub(crate) mod cluster_watch;
-pub(crate) mod contracts;
 mod delivered;
 pub(crate) mod event_bus;
 pub(crate) mod execution;
-pub(crate) mod failures;
 pub(crate) mod filters;
 pub(crate) mod gathered;
 pub(crate) mod host;
 pub(crate) mod journal;
 pub(crate) mod logs;
-pub(crate) mod meter;
 pub(crate) mod node;
 pub(crate) mod old_states;
 pub(crate) mod peers;
@@ -26,15 +23,15 @@ mod repeated_sends;
 pub(crate) mod report;
 pub(crate) mod rules;
 pub(crate) mod session;
+pub(crate) mod settings;
 pub(crate) mod steps;
-pub(crate) mod traces;
 pub(crate) mod turns;
 pub(crate) mod wallets;
 pub(crate) mod work;
 pub(crate) mod writers;
 mod writes;
 
-use crate::protocol::error::RpcError;
+use crate::{debugger::printer::ExecutionPrinter, protocol::error::RpcError};
 use cluster_watch::ClusterWatch;
 use event_bus::EventBus;
 use filters::Filters;
@@ -46,7 +43,7 @@ use praline_replica::{
     chains::NamedChain,
     peers::Peers,
 };
-use report::{printer::ExecutionPrinter, request_log::RequestLog};
+use report::request_log::RequestLog;
 use std::{sync::Arc, time::Duration};
 use tokio::sync::watch;
 
@@ -91,10 +88,10 @@ impl Context {
         events: EventBus,
         printer: ExecutionPrinter,
     ) -> Self {
-        let filters = Filters::new(events.clone(), &node.limits, Arc::clone(&node.host));
+        let filters = Filters::new(events.clone(), node.limits(), Arc::clone(&node.host));
         backend.after_each_event(filters.hook());
-        node.contracts.attach(&backend);
-        if let Some(meter) = node.meter() {
+        node.debugger.contracts.attach(&backend);
+        if let Some(meter) = node.debugger.meter() {
             meter.observe(&*backend);
         }
         Self {
@@ -121,10 +118,10 @@ impl Context {
         backend: Arc<dyn Backend>,
         urls: WeakUrls,
     ) -> Self {
-        if let Some(meter) = self.node.meter() {
+        if let Some(meter) = self.node.debugger.meter() {
             meter.observe(&*backend);
         }
-        self.node.contracts.watch(backend.archive());
+        self.node.debugger.contracts.watch(backend.archive());
         Self {
             filters: self.filters.apart(),
             node: Arc::clone(&self.node),
@@ -165,7 +162,7 @@ impl Context {
     pub(crate) fn deliver(self: &Arc<Self>, event: ChainEvent) {
         self.filters.push(&event);
         if self.named.as_ref().is_none_or(|chain| chain.is_published()) {
-            report::printing::happened(self, &event);
+            crate::debugger::printing::happened(self, &event);
         }
         self.events.send(event);
     }
@@ -177,7 +174,7 @@ impl Context {
         backend: Arc<dyn Backend>,
         handle: BranchHandle,
     ) -> Self {
-        if let Some(meter) = self.node.meter() {
+        if let Some(meter) = self.node.debugger.meter() {
             meter.observe(&*backend);
         }
         Self {
@@ -215,7 +212,7 @@ impl Context {
 
     /// Returns the number of blocks that one request builds one by one. More become a range.
     pub(crate) fn real_blocks_max(&self) -> u64 {
-        let limits = &self.node.limits;
+        let limits = self.node.limits();
         let of_node = limits.real_blocks.min(praline_replica::MINE_COUNT_MAX);
         let of_branch = (limits.branch_bytes / BRANCH_BYTES_PER_REAL_BLOCK) as u64;
         match self.branch {
@@ -226,7 +223,7 @@ impl Context {
 
     /// Returns whether a failed call runs again to be explained. Its values need no sources.
     pub(crate) fn explains_failures(&self) -> bool {
-        self.printer.prints_failures() || self.node.contracts.may_know()
+        self.printer.prints_failures() || self.node.debugger.contracts.may_know()
     }
 
     /// Returns what an operator should look at.

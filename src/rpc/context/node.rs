@@ -2,27 +2,20 @@
 
 use super::{
     access::Policy,
-    contracts::{Contracts, network::Units},
     host::Host,
     journal::Journal,
-    meter::Meter,
-    report::{
-        explanations::ExplanationPlaces, kept_failures::KeptFailures, request_log::OnRequest,
-        usage::Usage,
-    },
+    report::{request_log::OnRequest, usage::Usage},
     rules::Rules,
+    settings::RpcSettings,
     work::Workers,
 };
-use crate::endpoint::urls::Urls;
-use crate::protocol::{
-    conventions::Conventions,
-    error::{ErrorProfile, Failures},
-    like::Like,
-    limits::Limits,
+use crate::{
+    debugger::Debugger,
+    endpoint::urls::Urls,
+    protocol::{conventions::Conventions, limits::Limits},
 };
 use alloy::primitives::B256;
 use futures::future::{BoxFuture, Either, select};
-use praline_chain::evm::trace::KeptReplays;
 use praline_replica::{
     faults::Control,
     peers::{Isolation, Peers},
@@ -59,32 +52,16 @@ pub type RestartMember = dyn Fn(String) -> BoxFuture<'static, Result<(), String>
 
 /// The settings and resources of a node's server.
 #[derive(derive_more::Debug)]
-#[debug("Node(limits: {limits:?})")]
+#[debug("Node(settings: {settings:?})")]
 pub(crate) struct Node {
-    pub(crate) limits: Limits,
-    /// The rights of clients.
-    pub(crate) policy: Policy,
-    /// Whether the user has chosen the role of clients without a token. Tokens need that choice.
-    pub(crate) has_anonymous_flag: bool,
+    pub(crate) settings: RpcSettings,
     pub(crate) conventions: Conventions,
-    /// Only the adapters read this and the next three fields.
-    pub(crate) like: Option<Like>,
-    pub(crate) like_older_release: bool,
-    pub(crate) errors: ErrorProfile,
-    pub(crate) failures: Failures,
-    /// The path of the main chain, if the config names one.
-    pub(crate) path: Option<String>,
     pub(crate) identity: Option<ClusterIdentity>,
     /// Time, randomness, tasks and threads.
     pub(crate) host: Arc<dyn Host>,
     /// The threads for blocking work, and the quotas of callers.
     pub(crate) workers: Workers,
-    /// The replays of the last traced blocks.
-    pub(crate) replays: Arc<KeptReplays>,
-    pub(crate) kept_failures: KeptFailures,
-    pub(crate) explanation_places: ExplanationPlaces,
-    /// The symbols and decimals of forked tokens.
-    pub(crate) units: Units,
+    pub(crate) debugger: Debugger,
     /// The recent events, for the sockets of gateways.
     pub(crate) journal: Journal,
     /// The last signed transactions whose hashes this member has returned, the newest first.
@@ -98,10 +75,6 @@ pub(crate) struct Node {
     /// The metrics of `GET /metrics`.
     #[cfg(feature = "server")]
     pub(crate) metrics: Option<super::report::metrics::Metrics>,
-    /// The contracts whose artifacts are known.
-    pub(crate) contracts: Arc<Contracts>,
-    /// The measurements of coverage and gas; see [`Self::meter`].
-    pub(crate) meter: Option<Arc<Meter>>,
     /// The other members; see [`Self::peers`].
     pub(crate) peers: Option<Peers>,
     /// Follows [`Self::isolation`], for those that wait for it.
@@ -122,32 +95,24 @@ pub(crate) struct Node {
 pub(crate) type WeakUrls = Weak<Urls>;
 
 impl Node {
-    /// Creates a node with default rights, and without optional parts.
-    pub(crate) fn new(limits: Limits, host: Arc<dyn Host>) -> Self {
+    /// Creates a node without optional parts. The adapters choose the conventions.
+    pub(crate) fn with_conventions(
+        settings: RpcSettings,
+        conventions: Conventions,
+        host: Arc<dyn Host>,
+    ) -> Self {
         Self {
-            workers: Workers::new(Arc::clone(&host), &limits),
-            journal: Journal::new(limits.filter_bytes / 4),
-            units: Units::new(&host),
-            explanation_places: ExplanationPlaces::default(),
-            limits,
+            workers: Workers::new(Arc::clone(&host), &settings.limits),
+            journal: Journal::new(settings.limits.filter_bytes / 4),
+            debugger: Debugger::new(&host),
+            settings,
+            conventions,
             host,
-            policy: Policy::default(),
-            has_anonymous_flag: false,
-            conventions: Conventions::OWN,
-            like: None,
-            like_older_release: false,
-            errors: ErrorProfile::default(),
-            failures: Failures::default(),
-            path: None,
             identity: None,
             on_request: Arc::new(|_: &str| {}),
             #[cfg(feature = "server")]
             metrics: None,
-            contracts: Arc::default(),
-            meter: None,
             acknowledged: parking_lot::Mutex::default(),
-            replays: Arc::default(),
-            kept_failures: KeptFailures::default(),
             wallets: super::wallets::Wallets::default(),
             page_origin: std::sync::OnceLock::new(),
             gateway_port: None,
@@ -161,10 +126,13 @@ impl Node {
         }
     }
 
-    /// Returns the measurements of coverage and gas, if the node makes any.
-    pub(crate) fn meter(&self) -> Option<&Arc<Meter>> {
-        // The constant keeps them out of the node for tabs.
-        self.meter.as_ref().filter(|_| cfg!(feature = "server"))
+    pub(crate) fn limits(&self) -> &Limits {
+        &self.settings.limits
+    }
+
+    /// Returns the rights of clients.
+    pub(crate) fn policy(&self) -> Policy {
+        self.settings.policy()
     }
 
     /// Returns the other members, if there are any and this node has a server.

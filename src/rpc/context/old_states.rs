@@ -1,7 +1,9 @@
 //! Searches the chain for the block that made a change, also where old states or blocks are absent.
 
-use super::traces::{Tolerance, is_absent, with_calls};
-use crate::protocol::error::RpcError;
+use crate::{
+    debugger::traces::{Tolerance, is_absent, with_calls},
+    protocol::error::RpcError,
+};
 use alloy::{
     eips::BlockId,
     primitives::{Address, KECCAK256_EMPTY},

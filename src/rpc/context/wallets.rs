@@ -8,8 +8,11 @@ mod memory;
 
 pub use memory::ClientMemory;
 
-use super::{Context, filters::FilterKind, report::printer::CAN_PRINT};
-use crate::protocol::error::{Cause, RpcError};
+use super::{Context, filters::FilterKind};
+use crate::{
+    debugger::printer::CAN_PRINT,
+    protocol::error::{Cause, RpcError},
+};
 use heights::{Heights, Highest};
 use praline_chain::{
     Chain,
@@ -49,7 +52,7 @@ impl Context {
     }
 
     pub(crate) fn keeps_wallets(&self) -> bool {
-        self.is_main_chain() && self.backend.local().configured_spec().local.keeps_wallets
+        self.is_main_chain() && self.backend.keeps_wallets()
     }
 
     pub(crate) fn client_memory(&self) -> Option<&ClientMemory> {

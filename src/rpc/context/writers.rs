@@ -1,6 +1,6 @@
 //! Finds what last changed the variables that a failed check has read.
 
-use super::traces::with_block;
+use crate::debugger::traces::with_block;
 use alloy::{
     consensus::Transaction as _,
     eips::BlockId,

@@ -29,12 +29,11 @@ use praline_chain::{
     refresh::RefreshReport,
 };
 use praline_replica::{
-    api::{
-        Backend, ClusterStatus, MemberChange, MembershipError, ReadError, Unavailable, WriteError,
-    },
+    Replica,
+    api::{Backend, ClusterStatus, ReadError, Unavailable, WriteError},
     upstream::ForkTarget,
 };
-use praline_types::{MemberId, RequestId};
+use praline_types::RequestId;
 use std::{sync::Arc, time::Duration};
 
 /// How long a response waits until its result is in the log. A member that has just removed itself cannot write.
@@ -81,8 +80,8 @@ pub(super) async fn until_partition<T>(
     written.unwrap_or(Err(interrupted.into()))
 }
 
+/// The call's key decides the ids.
 impl Backend for Writer {
-    /// The call's key decides the id.
     fn submit(
         &self,
         command: Command,
@@ -92,25 +91,30 @@ impl Backend for Writer {
         Box::pin(self.allowance.spend(write))
     }
 
-    fn fork(&self, target: ForkTarget) -> BoxFuture<'_, Result<(), WriteError>> {
-        Box::pin(self.allowance.spend(match &self.key {
-            Some(key) => self.chain.fork_once(target, key.id_of_step(b"fork")),
-            None => self.chain.fork(target),
-        }))
+    fn fork(
+        &self,
+        target: ForkTarget,
+        _: Option<RequestId>,
+    ) -> BoxFuture<'_, Result<(), WriteError>> {
+        let id = self.key.as_ref().map(|key| key.id_of_step(b"fork"));
+        Box::pin(self.allowance.spend(self.chain.fork(target, id)))
     }
 
     fn refresh(
         &self,
         block: Option<String>,
         is_dry: bool,
+        _: Option<RequestId>,
     ) -> BoxFuture<'_, Result<RefreshReport, WriteError>> {
-        Box::pin(
-            self.allowance
-                .spend(match self.key.as_ref().filter(|_| !is_dry) {
-                    Some(key) => self.chain.refresh_once(block, key.id_of_step(b"refresh")),
-                    None => self.chain.refresh(block, is_dry),
-                }),
-        )
+        let id = match &self.key {
+            Some(key) if !is_dry => Some(key.id_of_step(b"refresh")),
+            _ => None,
+        };
+        Box::pin(self.allowance.spend(self.chain.refresh(block, is_dry, id)))
+    }
+
+    fn member(&self) -> Option<&Replica> {
+        self.chain.member()
     }
 
     fn read(&self) -> BoxFuture<'_, Result<Arc<Chain>, ReadError>> {
@@ -127,13 +131,6 @@ impl Backend for Writer {
 
     fn status(&self) -> ClusterStatus {
         self.chain.status()
-    }
-
-    fn change_members(
-        &self,
-        change: MemberChange,
-    ) -> BoxFuture<'_, Result<MemberId, MembershipError>> {
-        self.chain.change_members(change)
     }
 
     fn fetch_facts(
@@ -160,7 +157,7 @@ impl Call {
         if self.is_turned_away() {
             return Err(self.refusal());
         }
-        super::report::narration::report_forwarding(self);
+        crate::debugger::narration::report_forwarding(self);
         // Without a key, a proxy must not repeat the write, but its socket can connect again.
         let is_proxied_socket = self.caller.is_forwarded && self.caller.session.is_some();
         let moves = self.needs_majority() && (self.key.is_some() || is_proxied_socket);

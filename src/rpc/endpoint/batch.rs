@@ -43,7 +43,7 @@ impl Endpoint {
         if let Err(error) = layers.try_for_each(|layer| layer.admit_batch(requests.len())) {
             return Some(self.refuse_batch(&requests, error));
         }
-        let (limits, budget) = (&self.context.node.limits, &caller.quota.responses);
+        let (limits, budget) = (self.context.node.limits(), &caller.quota.responses);
         let ids = requests.iter().map(|call| id_bytes(call, limits));
         let memory = match ResponseMemory::for_batch(budget, limits.response_bytes, ids) {
             Ok(memory) => memory,
@@ -64,7 +64,7 @@ impl Endpoint {
         caller: &'a Caller,
         memory: &'a ResponseMemory<'a>,
     ) -> Option<Reply> {
-        let end = self.context.node.host.uptime() + self.context.node.limits.run;
+        let end = self.context.node.host.uptime() + self.context.node.limits().run;
         let start = |request: Entry<'a>,
                      permit: Option<OwnedSemaphorePermit>|
          -> BoxFuture<'a, Option<Response<'a>>> {
@@ -83,7 +83,7 @@ impl Endpoint {
             })
         };
         let mut reply = Reply::default();
-        let mut waiting = jsonrpc::in_turn(requests, &self.context.node.limits).peekable();
+        let mut waiting = jsonrpc::in_turn(requests, self.context.node.limits()).peekable();
         while let Some(first) = waiting.next() {
             let concurrency = self.concurrency(first.as_ref().ok(), caller);
             reply.is_of_write |= concurrency != Concurrency::Reads;
@@ -162,7 +162,7 @@ impl Endpoint {
     fn refuse_batch(&self, requests: &[&RawValue], error: RpcError) -> Reply {
         let id = requests
             .iter()
-            .find_map(|text| jsonrpc::entry(text, &self.context.node.limits).ok()?.id);
+            .find_map(|text| jsonrpc::entry(text, self.context.node.limits()).ok()?.id);
         let mut reply = Reply::default();
         reply.write(b"[");
         reply.add(id.unwrap_or("null"), self.refusal(error));
@@ -172,7 +172,7 @@ impl Endpoint {
 
     /// Rejects a call because its batch has exceeded the time limit.
     fn too_late<'a>(&self, request: &Request<'a>) -> Malformed<'a> {
-        let seconds = self.context.node.limits.run.as_secs();
+        let seconds = self.context.node.limits().run.as_secs();
         Malformed {
             id: request.id,
             error: RpcError::server(format!(

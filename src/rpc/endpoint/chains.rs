@@ -9,8 +9,8 @@ use crate::{
         Context,
         call::{Call, RpcResult},
         caller::Caller,
-        traces::Deadline,
     },
+    debugger::traces::Deadline,
     methods::{
         parse_dump,
         table::{Method, methods},
@@ -272,7 +272,7 @@ async fn copy(
             .map(|(_, listing)| (listing.recipe.network.clone(), listing.recipe.hardfork))?,
     };
     let (limit, cancel) = (
-        call.node.limits.dump_bytes(call.group()),
+        call.node.limits().dump_bytes(call.group()),
         call.cancel_flag().clone(),
     );
     let (view, host) = (
@@ -280,7 +280,7 @@ async fn copy(
         Arc::clone(&call.node.host),
     );
     // The request's own time limit cancels the copy, so that no copy silently lacks some traces.
-    let mut limits = call.node.limits.clone();
+    let mut limits = call.node.limits().clone();
     limits.run = std::time::Duration::MAX;
     let work = move || {
         let stopwatch = Deadline::new(host, &limits, Some(limits.run), cancel);

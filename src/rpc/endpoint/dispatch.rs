@@ -85,7 +85,7 @@ impl Endpoint {
     }
 
     async fn dispatch_here(&self, message: &[u8], caller: &Caller) -> Option<Reply> {
-        let limits = &self.context.node.limits;
+        let limits = self.context.node.limits();
         let budget = &caller.quota.responses;
         match jsonrpc::parse(message, limits) {
             Err(error) => Some(Reply::to_call("null", self.refusal(error))),
@@ -186,7 +186,7 @@ impl Endpoint {
         if !caller.is_quiet {
             context.request_log().called(name);
         }
-        let allowed = context.node.policy.check(name, method.access, caller);
+        let allowed = context.node.policy().check(name, method.access, caller);
         if let Err(error) = chains::check_scope(name, context, caller).and(allowed) {
             return self.refusal(error);
         }
@@ -335,7 +335,11 @@ impl Endpoint {
         caller: &Caller,
     ) -> Result<Vec<u8>, RpcError> {
         let params = request.params;
-        let limit = self.context.node.limits.parameter_bytes(caller.quota.group);
+        let limit = self
+            .context
+            .node
+            .limits()
+            .parameter_bytes(caller.quota.group);
         let _memory = admit_parameters(params.unwrap_or_default(), limit, || {
             method.entry_bytes_max()
         })?;
@@ -379,7 +383,7 @@ impl Endpoint {
         };
 
         let json = result?.into_bytes();
-        let limit = self.context.node.limits.response_bytes;
+        let limit = self.context.node.limits().response_bytes;
         if json.len() > limit {
             return Err(too_large(limit));
         }

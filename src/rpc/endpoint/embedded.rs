@@ -8,11 +8,12 @@ use crate::{
         cluster_watch::{ClusterStates, PERIOD},
         host::Host,
         node::Node,
-        report::printer::ExecutionPrinter,
         session::{Session, Subscription},
+        settings::RpcSettings,
     },
+    debugger::printer::ExecutionPrinter,
     methods::status_json,
-    protocol::{limits::Limits, response::Reply},
+    protocol::response::Reply,
 };
 use futures::future::{Either, select};
 use praline_replica::{
@@ -41,26 +42,19 @@ pub struct Notifications {
     informed: Arc<Vec<Subscription>>,
 }
 
-/// What the clients of an embedded member may do.
-#[derive(Debug)]
-pub struct EmbeddedConfig {
-    /// Whether cheats are allowed.
-    pub cheats: bool,
-    /// Fault injection, if the cluster allows it.
-    pub faults: Option<Arc<Control>>,
-}
-
 impl EmbeddedRpc {
     /// Creates the methods for a member; `events` are the changes of its chain.
     pub fn new(
         backend: Arc<dyn Backend>,
         events: Sender<ChainEvent>,
         host: Arc<dyn Host>,
-        config: EmbeddedConfig,
+        settings: RpcSettings,
+        faults: Option<Arc<Control>>,
     ) -> Self {
-        let mut node = Node::new(Limits::default(), host);
-        node.policy.cheats = config.cheats;
-        node.faults = config.faults;
+        let node = Node {
+            faults,
+            ..Node::new(settings, host)
+        };
         let context = Context::new(node, backend, events.into(), ExecutionPrinter::default());
         let caller = Caller::local(&context);
         Self::of(Arc::new(Endpoint::new(Arc::new(context))), caller)
@@ -68,7 +62,7 @@ impl EmbeddedRpc {
 
     pub(crate) fn of(endpoint: Arc<Endpoint>, caller: Caller) -> Self {
         let context = endpoint.context();
-        let subscriptions = context.node.limits.subscriptions_per_connection;
+        let subscriptions = context.node.limits().subscriptions_per_connection;
         let session = Arc::new(Session::new(subscriptions, Arc::clone(&context.node.host)));
         Self {
             caller: caller.with_session(&session),
@@ -164,10 +158,8 @@ mod tests {
             Arc::new(cluster.node(1).clone()),
             Sender::new(16),
             Arc::new(Tokio::default()),
-            EmbeddedConfig {
-                cheats: true,
-                faults: None,
-            },
+            RpcSettings::default(),
+            None,
         );
         (cluster, rpc)
     }

@@ -1,11 +1,8 @@
 //! Reports calls to the program's log, without their secrets.
 
 use crate::{
-    context::{
-        Context,
-        access::Access,
-        report::{explanations::print_when_finished, narration::Narrator, request_log::RequestLog},
-    },
+    context::{Context, access::Access, report::request_log::RequestLog},
+    debugger::{explanations::print_when_finished, narration::Narrator},
     methods::table::Method,
     protocol::{error::Explanation, response::ResponsePayload},
 };

@@ -126,7 +126,7 @@ impl Endpoint {
         let Err(Rejected { source, .. }) = self.admit(message).await else {
             return self.dispatch(message, caller).await;
         };
-        let id = match jsonrpc::parse(message, &self.context.node.limits) {
+        let id = match jsonrpc::parse(message, self.context.node.limits()) {
             Ok(Message::Single(Ok(request))) => request.id,
             _ => None,
         };

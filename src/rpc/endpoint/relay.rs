@@ -52,6 +52,7 @@ impl Urls {
                 // The token may be newer than this member's chain. Without a majority, it counts as it is known.
                 let issuer = context
                     .node
+                    .debugger
                     .contracts
                     .main()
                     .unwrap_or_else(|| Arc::clone(&context.backend));
@@ -77,7 +78,7 @@ impl Urls {
                 front: Some(relayed.front),
                 ..Caller::local(context)
             };
-            context.node.policy.check(name, method.access, &caller)?;
+            context.node.policy().check(name, method.access, &caller)?;
             let (mut call, _cancel) = Call::new(context, name, &caller);
             call.allowance = method.allowance();
             let result = forked::run(method, call, relayed.params.as_deref()).await;
@@ -237,7 +238,7 @@ fn message(call: &Call, method: &str, params: Option<&str>) -> Message {
         group: call.group().place(),
         token: caller.grant.as_ref().map(|grant| grant.name().to_owned()),
         server_url: caller.server_url.as_deref().map(str::to_owned),
-        front: caller.front.unwrap_or(call.node.policy),
+        front: caller.front.unwrap_or(call.node.policy()),
     })
 }
 

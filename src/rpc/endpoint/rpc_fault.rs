@@ -31,7 +31,7 @@ impl Layer for RpcFault {
         Box::pin(async move {
             // `cluster_*` is exempt, so that a test can end the fault.
             if !self.faults.hold_clients()
-                || jsonrpc::is_call_of(message, "cluster_", &self.node.limits)
+                || jsonrpc::is_call_of(message, "cluster_", self.node.limits())
             {
                 return Ok(());
             }

@@ -33,7 +33,7 @@ impl Urls {
         Arc::new_cyclic(|urls: &Weak<Self>| {
             node.urls = urls.clone();
             Self {
-                branches: Branches::new(&node.limits),
+                branches: Branches::new(node.limits()),
                 providers: Providers::default(),
                 named: Mutex::default(),
                 main: Arc::new(Endpoint::new(Arc::new(main(node)))),
@@ -139,7 +139,7 @@ impl Urls {
     pub(crate) fn tick(&self) {
         let node = self.main.node();
         node.journal.tick(node.host.uptime());
-        node.kept_failures.tick();
+        node.debugger.kept_failures.tick();
         self.main.context().filters.tick();
         self.branches
             .map(|_, _, branch| branch.events.free_unused());

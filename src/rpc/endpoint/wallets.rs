@@ -16,7 +16,7 @@ pub(super) async fn restore_height(
     params: Option<&str>,
     caller: &Caller,
 ) {
-    let may_send = context.node.policy.check("sending", Access::Send, caller);
+    let may_send = context.node.policy().check("sending", Access::Send, caller);
     if method.access == Access::Read
         && may_send.is_ok()
         && let Some(Value::Array(values)) = params.and_then(parse_params)

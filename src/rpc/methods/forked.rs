@@ -70,7 +70,7 @@ async fn run_on_fork(method: &Method, call: Call, params: Option<&str>) -> RpcRe
     // The method itself reports invalid parameters.
     let budget = call.budget();
     if let (Some(reach), Ok(parsed)) = (method.reach, Params::parse(params, &budget)) {
-        let limit = call.node.limits.fork_search_bytes(call.group());
+        let limit = call.node.limits().fork_search_bytes(call.group());
         let too_large = check_values(params.unwrap_or_default(), limit, "a search on a fork").err();
         let passed = match reach {
             Reach::Own => None,
@@ -151,7 +151,7 @@ async fn fee_history(
         BlockNumberOrTag::Earliest => earliest(&view),
         tag => view.number_of(tag),
     };
-    let count = count.min(call.node.limits.fee_history_blocks);
+    let count = count.min(call.node.limits().fee_history_blocks);
     let oldest = newest.saturating_add(1).saturating_sub(count);
     if count == 0 || oldest > fork.number || newest > view.chain().head().header.number + 1 {
         return Ok(None);

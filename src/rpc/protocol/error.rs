@@ -53,7 +53,7 @@ const UNKNOWN_CHAIN: i32 = 4902;
 const RECEIPT_TIMEOUT: i32 = 4;
 
 /// The style of errors.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum ErrorProfile {
     /// geth's texts, with the codes that client libraries handle best.
@@ -68,7 +68,7 @@ pub enum ErrorProfile {
 }
 
 /// How a transaction that was mined but failed is reported to its sender.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Failures {
     /// The hash is returned, and the receipt shows the failure.
     #[default]

@@ -7,6 +7,7 @@ use praline_chain::{
     limits::{Exceeded, NodeLimits},
     spec::CALL_GAS_MIN,
 };
+use serde::{Deserialize, Serialize};
 use std::{
     num::{NonZeroU32, NonZeroU64},
     time::Duration,
@@ -172,7 +173,7 @@ pub(crate) const FILTER_IDLE_SECONDS: u64 = 30 * 86_400;
 const EVM_RUNS_MIN: usize = 3;
 
 /// A group of callers that share their limits.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Group {
     /// The programs of this machine, and pages that it serves.
     Local,
@@ -217,7 +218,7 @@ impl Group {
 }
 
 /// The gas limit of a call, as geth's `--rpc.gascap` and ganache's `miner.callGasLimit`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CallGas {
     /// The limit.
     pub least: u64,
@@ -279,9 +280,9 @@ pub(crate) fn default_evm_runs() -> u64 {
 macro_rules! limits {
     ($($(#[doc = $doc:literal])+ $field:ident: $type:ty, $key:ident: $_key_type:ty = $default:expr, $parts:expr;)*) => {
         /// The limits of the server. Ordinary clients stay below the defaults.
-        #[derive(Clone, Debug, PartialEq, Eq)]
+        #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
         pub struct Limits {
-            $($(#[doc = $doc])+ pub $field: $type,)*
+            $($(#[doc = $doc])+ #[serde(with = "amount")] pub $field: $type,)*
             /// The gas limit of a call.
             pub call_gas: CallGas,
             /// The time without traffic after which a WebSocket connection is pinged.
@@ -336,6 +337,22 @@ impl From<Exceeded> for RpcError {
 pub(crate) trait Amount {
     fn of(number: u64) -> Self;
     fn number(&self) -> u64;
+}
+
+/// Passes a limit as a number, which a tab with its 32 bits saturates.
+mod amount {
+    use super::Amount;
+    use serde::{Deserialize as _, Deserializer, Serializer};
+
+    pub(super) fn serialize<S: Serializer>(limit: &impl Amount, to: S) -> Result<S::Ok, S::Error> {
+        to.serialize_u64(limit.number())
+    }
+
+    pub(super) fn deserialize<'de, D: Deserializer<'de>, T: Amount>(
+        from: D,
+    ) -> Result<T, D::Error> {
+        u64::deserialize(from).map(T::of)
+    }
 }
 
 macro_rules! amounts {

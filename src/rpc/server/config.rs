@@ -4,15 +4,15 @@ use super::http::{client::host_name, origins::Origins, owner::Owner};
 use crate::{
     context::{
         access::Anonymous,
-        meter::Measures,
         node::{ClusterIdentity, Restart},
-        report::{
-            printer::{Print, Traces},
-            request_log::OnRequest,
-            usage::DiskUsage,
-        },
+        report::{request_log::OnRequest, usage::DiskUsage},
         rules::SharedConfig,
+        settings::RpcSettings,
         wallets::ClientMemory,
+    },
+    debugger::{
+        meter::Measures,
+        printer::{Print, Traces},
     },
     protocol::{
         error::{ErrorProfile, Failures},
@@ -79,10 +79,11 @@ impl Hosts {
     }
 }
 
-/// The settings of a server.
+/// The settings of a server, with the sockets, files and printers of its member.
 #[derive(derive_more::Debug)]
-#[allow(clippy::struct_excessive_bools)] // switches that a config sets
 pub struct RpcConfig {
+    /// The settings that need no server.
+    pub settings: RpcSettings,
     /// The main address.
     pub listen: Listen,
     /// Additional bound sockets.
@@ -91,34 +92,12 @@ pub struct RpcConfig {
     pub origins: Origins,
     /// The accepted values of `Host`.
     pub hosts: Hosts,
-    /// The only path at which requests are served, or `None` for any path.
-    pub endpoint: Option<String>,
-    /// Whether WebSocket connections are accepted.
-    pub websockets: bool,
-    /// Whether the cluster's web page is served to browsers.
-    pub page: bool,
-    /// Whether paths such as `/1` are branches, as in prool's pool.
-    pub numbered_branches: bool,
     /// A project, or a directory of a compiler's artifacts. An empty path means none, whatever `like` is.
     pub artifacts: Option<PathBuf>,
     /// Restarts killed members of this process.
     pub restart: Option<Restart>,
     /// The path of the IPC socket.
     pub ipc: Option<PathBuf>,
-    /// The dev node that this one emulates.
-    pub like: Option<Like>,
-    /// The style of errors.
-    pub errors: ErrorProfile,
-    /// How a transaction that was mined but failed is reported to its sender.
-    pub failures: Failures,
-    /// Limits.
-    pub limits: Limits,
-    /// Whether methods may change the chain other than through transactions.
-    pub cheats: bool,
-    /// Whether other machines may change the cluster, take backups and import keys.
-    pub remote_admin: bool,
-    /// The role of callers without a token, if the user has chosen one.
-    pub anonymous: Option<Anonymous>,
     /// The owner, if the node is restricted.
     pub owner: Option<Owner>,
     /// Whether the node signs with keys that are not meant for tests.
@@ -154,26 +133,17 @@ impl RpcConfig {
     /// Creates the default settings, which accept all host names.
     pub fn new(listen: Listen) -> Self {
         Self {
+            settings: RpcSettings::default(),
             listen,
             more_listeners: Vec::new(),
             origins: Origins::default(),
             hosts: Hosts::default(),
-            endpoint: None,
-            websockets: true,
-            page: true,
-            numbered_branches: false,
             artifacts: None,
             restart: None,
             ipc: None,
-            errors: ErrorProfile::default(),
-            failures: Failures::default(),
-            limits: Limits::default(),
             faults: None,
             identity: None,
             collectors: Vec::new(),
-            cheats: true,
-            remote_admin: false,
-            anonymous: None,
             owner: None,
             has_own_keys: false,
             console: None,
@@ -185,7 +155,6 @@ impl RpcConfig {
             shared: SharedConfig::default(),
             disk: None,
             gateway_port: None,
-            like: None,
         }
     }
 }
@@ -323,7 +292,16 @@ impl ServerConfig {
                 Origins::None
             },
             hosts: self.names(own),
+            settings: self.settings(),
+            ..RpcConfig::new(listen)
+        }
+    }
+
+    /// Returns the settings that a node with or without a server follows.
+    pub fn settings(&self) -> RpcSettings {
+        RpcSettings {
             cheats: self.cheats,
+            allows_faults: self.allow_faults,
             remote_admin: self.allow_remote_admin,
             anonymous: self.anonymous,
             endpoint: self.rpc_endpoint.clone(),
@@ -340,7 +318,6 @@ impl ServerConfig {
                 Failures::InReceipts
             },
             limits: self.limits(),
-            ..RpcConfig::new(listen)
         }
     }
 }

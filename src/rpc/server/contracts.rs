@@ -2,10 +2,8 @@
 
 use super::config::RpcConfig;
 use crate::{
-    context::{
-        contracts::{Contracts, creations::Creations, live::Live},
-        host::Host,
-    },
+    context::host::Host,
+    debugger::contracts::{Contracts, creations::Creations, live::Live},
     protocol::limits::{Group, Limit},
 };
 use parking_lot::Mutex;
@@ -19,15 +17,19 @@ use std::{
 
 pub(super) fn open(config: &RpcConfig, main: &dyn Backend, host: &Arc<dyn Host>) -> Arc<Contracts> {
     let dir = config.artifacts.clone().or_else(|| {
-        config.like.filter(|like| like.persona().finds_artifacts)?;
+        config
+            .settings
+            .like
+            .filter(|like| like.persona().finds_artifacts)?;
         Some(project_around(&env::current_dir().ok()?)?.to_owned())
     });
     let dir = dir.filter(|dir| !dir.as_os_str().is_empty());
-    let directories = dir.map(|dir| shared(dir, config.limits.artifact_bytes(Group::Local)));
+    let directories =
+        dir.map(|dir| shared(dir, config.settings.limits.artifact_bytes(Group::Local)));
     Arc::new(Contracts::new(
         directories,
         Live::of(main, host),
-        Creations::new(host, &config.limits),
+        Creations::new(host, &config.settings.limits),
     ))
 }
 

@@ -29,7 +29,8 @@ pub use http::{
 pub(super) use shared::IsLocal;
 
 use crate::{
-    context::{access::Client, caller::Caller, cluster_watch, report::narration::Narration},
+    context::{access::Client, caller::Caller, cluster_watch},
+    debugger::narration::Narration,
     endpoint::{embedded::EmbeddedRpc, urls::Urls},
     protocol::limits::{Group, Limits},
 };
@@ -132,7 +133,7 @@ impl RpcServer {
             }
         }
 
-        let explanations = &self.urls.main.node().explanation_places;
+        let explanations = &self.urls.main.node().debugger.explanation_places;
         if timeout(EXPLANATIONS_GRACE, explanations.emptied())
             .await
             .is_err()
@@ -170,7 +171,7 @@ pub(super) async fn start(
         Listen::Bound(listener) => from_bound(listener)?,
     };
     let local_addr = listener.local_addr()?;
-    if config.page {
+    if config.settings.page {
         let host = if local_addr.ip().is_unspecified() {
             format!("127.0.0.1:{}", local_addr.port())
         } else {
@@ -185,7 +186,7 @@ pub(super) async fn start(
     let listeners: Vec<TcpListener> = std::iter::once(Ok(listener))
         .chain(more)
         .collect::<io::Result<_>>()?;
-    let max_connections = u32::try_from(config.limits.connections)
+    let max_connections = u32::try_from(config.settings.limits.connections)
         .unwrap_or(u32::MAX)
         .max(1);
     let connections = Arc::new(Semaphore::new(max_connections as usize));
@@ -349,7 +350,7 @@ where
 {
     let mut stop = shared.stop.clone();
     let node = Arc::clone(&shared.main().node);
-    let limits = &node.limits;
+    let limits = node.limits();
     let link = Arc::new(link);
     let stream = TimeLimitedWrites::new(stream, limits.send);
     let own = Arc::clone(&link);

@@ -1,10 +1,9 @@
 //! Gives the program the reports of coverage and gas at its end.
 
 use super::RpcServer;
-use crate::context::{
-    Context,
-    host::blocking,
-    meter::{Occasion, with_gaps},
+use crate::{
+    context::{Context, host::blocking},
+    debugger::meter::{Occasion, with_gaps},
 };
 use praline_solidity::{Coverage, GasRow, GasUsage};
 use std::sync::Arc;
@@ -17,7 +16,7 @@ impl RpcServer {
     /// Returns the measurements, if the server makes any.
     pub fn reports(&self) -> Option<Reports> {
         let context = self.urls.main.context();
-        context.node.meter()?;
+        context.node.debugger.meter()?;
         Some(Reports(Arc::clone(context)))
     }
 }
@@ -25,9 +24,12 @@ impl RpcServer {
 impl Reports {
     /// Returns the coverage of all members in lcov's format with its warnings, if it is measured.
     pub async fn lcov(&self) -> Option<(String, Vec<String>)> {
-        let (node, meter) = (&self.0.node, self.0.node.meter()?);
+        let (node, meter) = (&self.0.node, self.0.node.debugger.meter()?);
         let sum = meter.sum::<Coverage>(Occasion::End, false).await?;
-        let (contracts, scope) = (Arc::clone(&node.contracts), meter.scope(None, None).ok()?);
+        let (contracts, scope) = (
+            Arc::clone(&node.debugger.contracts),
+            meter.scope(None, None).ok()?,
+        );
         let write = move || {
             let report = sum.report(&contracts.listed_project(), &scope);
             (report.lcov(), with_gaps(sum.warnings, report.gaps))
@@ -37,9 +39,12 @@ impl Reports {
 
     /// Returns the gas of all members with its warnings, if it is measured.
     pub async fn gas(&self) -> Option<(Vec<GasRow>, Vec<String>)> {
-        let (node, meter) = (&self.0.node, self.0.node.meter()?);
+        let (node, meter) = (&self.0.node, self.0.node.debugger.meter()?);
         let sum = meter.sum::<GasUsage>(Occasion::End, false).await?;
-        let (contracts, scope) = (Arc::clone(&node.contracts), meter.scope(None, None).ok()?);
+        let (contracts, scope) = (
+            Arc::clone(&node.debugger.contracts),
+            meter.scope(None, None).ok()?,
+        );
         let write = move || {
             let (rows, gaps) = sum.rows(&contracts.project(), &scope);
             (rows, with_gaps(sum.warnings, gaps))

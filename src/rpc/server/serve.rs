@@ -8,14 +8,12 @@ use super::{
 use crate::{
     context::{
         Context,
-        access::Policy,
-        contracts::keeper,
         host::{Host, random},
-        meter::Meter,
         node::Node,
-        report::{metrics::Metrics, printer::ExecutionPrinter, printing, usage::Usage},
+        report::{metrics::Metrics, usage::Usage},
         rules::Rules,
     },
+    debugger::{Debugger, contracts::keeper, meter::Meter, printer::ExecutionPrinter, printing},
     endpoint::{registry, urls::Urls},
     server,
 };
@@ -54,14 +52,17 @@ fn rules(config: &RpcConfig) -> Rules {
     };
     let is_open = address.is_some_and(|address| !address.ip().is_loopback());
     let values = [
-        ("server.anonymous", json!(config.anonymous)),
-        ("server.cheats", json!(config.cheats)),
-        ("server.allow_remote_admin", json!(config.remote_admin)),
+        ("server.anonymous", json!(config.settings.anonymous)),
+        ("server.cheats", json!(config.settings.cheats)),
+        (
+            "server.allow_remote_admin",
+            json!(config.settings.remote_admin),
+        ),
         ("server.allow_faults", json!(config.faults.is_some())),
         ("server.allowed_hosts", json!(hosts)),
         ("server.cors", json!(config.origins != Origins::None)),
         ("server.allow_origin", json!(config.origins.setting())),
-        ("server.rpc_endpoint", json!(config.endpoint)),
+        ("server.rpc_endpoint", json!(config.settings.endpoint)),
         (
             "server.host",
             json!(if is_open { "0.0.0.0" } else { "127.0.0.1" }),
@@ -81,18 +82,16 @@ pub(crate) async fn serve_where(
     let contracts = super::contracts::open(&config, &*backend, &host);
     let origin = random(&*host).map_err(|error| io::Error::other(error.message().to_owned()))?;
     let origin = u64::from_le_bytes(origin);
-    let meter = Meter::start(&config.measures, origin, &contracts, &host, &config.limits);
+    let meter = Meter::start(
+        &config.measures,
+        origin,
+        &contracts,
+        &host,
+        &config.settings.limits,
+    );
     let collectors = std::mem::take(&mut config.collectors);
     let usage = Arc::new(Usage::new(config.disk.take()));
     let node = Node {
-        policy: Policy {
-            cheats: config.cheats,
-            remote_admin: config.remote_admin,
-            anonymous: config.anonymous.unwrap_or_default(),
-        },
-        has_anonymous_flag: config.anonymous.is_some(),
-        failures: config.failures,
-        path: config.endpoint.clone(),
         identity: config.identity,
         on_request: Arc::clone(&config.on_request),
         gateway_port: config.gateway_port,
@@ -103,17 +102,16 @@ pub(crate) async fn serve_where(
             collectors,
         )),
         usage: Arc::clone(&usage),
-        contracts,
-        meter,
+        debugger: Debugger {
+            contracts,
+            meter,
+            ..Debugger::new(&host)
+        },
         peers: backend.peers(),
         rules: rules(&config),
         faults: config.faults.clone(),
         restart: config.restart.take(),
-        ..Node::new(config.limits.clone(), host).imitating(
-            config.like,
-            config.errors,
-            backend.local().habits(),
-        )
+        ..Node::new(config.settings.clone(), host)
     };
     let mut printer = ExecutionPrinter::new(config.console.clone(), config.traces.clone());
     printer.stack_traces = config.stack_traces.take();
@@ -128,7 +126,7 @@ pub(crate) async fn serve_where(
         memory.attach(context);
     }
     context.remember_heights();
-    keeper::start(&context.node.contracts, &context.node.host);
+    keeper::start(&context.node.debugger.contracts, &context.node.host);
     if context.printer.prints_separately() {
         let events = context.events.subscribe();
         tokio::spawn(printing::follow(Arc::downgrade(context), events));

@@ -2,6 +2,7 @@
 
 use super::{fence::Leases, incoming::Incoming, streams::Streams};
 use crate::{
+    context::settings::RpcSettings,
     context::{Context, access::Policy, caller::Caller, quota::threads_of_connection},
     endpoint::urls::Urls,
     protocol::limits::Group,
@@ -45,7 +46,6 @@ impl Deref for Shared {
 
 /// The part of that state which is equal for all chains.
 #[derive(Debug)]
-#[expect(clippy::struct_excessive_bools, reason = "independent settings")]
 pub(super) struct Common {
     /// The memory for large requests in progress, indexed by [`Group`].
     incoming: [Incoming; Group::ALL.len()],
@@ -55,12 +55,6 @@ pub(super) struct Common {
     /// Whether the node signs with keys that are not meant for tests.
     pub(super) has_own_keys: bool,
     pub(super) is_local: IsLocal,
-    pub(super) endpoint: Option<String>,
-    pub(super) websockets: bool,
-    /// Whether the web page is served.
-    pub(super) page: bool,
-    /// Whether paths such as `/1` are branches.
-    pub(super) numbered_branches: bool,
     pub(super) stop: watch::Receiver<bool>,
     pub(super) leases: Leases,
     /// Has a receiver for each open connection.
@@ -89,7 +83,7 @@ impl Shared {
         is_local: IsLocal,
         stop: watch::Receiver<bool>,
     ) -> Arc<Self> {
-        let limits = &urls.main.node().limits;
+        let limits = &urls.main.node().limits();
         let incoming =
             |group| Incoming::new(limits.incoming_bytes(group).value.max(limits.request_bytes));
         let common = Arc::new(Common {
@@ -99,10 +93,6 @@ impl Shared {
             owner: config.owner.clone(),
             has_own_keys: config.has_own_keys,
             is_local,
-            endpoint: config.endpoint.clone(),
-            websockets: config.websockets,
-            page: config.page,
-            numbered_branches: config.numbered_branches,
             leases: Leases::new(stop.clone()),
             stop,
             open_connections: watch::Sender::default(),
@@ -120,6 +110,10 @@ impl Shared {
             common,
             _held: None,
         })
+    }
+
+    pub(super) fn settings(&self) -> &RpcSettings {
+        &self.urls.main.node().settings
     }
 
     /// Returns the same state for a named chain.
@@ -150,7 +144,7 @@ impl Shared {
 
     /// Returns the path in the server's URL.
     pub(super) fn rpc_path(&self) -> &str {
-        self.endpoint.as_deref().unwrap_or("/")
+        self.settings().endpoint.as_deref().unwrap_or("/")
     }
 
     /// Evicts the oldest idle connection, local or remote, whichever kind has more. Returns whether there was one.
@@ -193,7 +187,7 @@ impl Link {
             is_local,
             front: None,
             slot: idle.register(),
-            threads: threads_of_connection(&shared.main().node.limits),
+            threads: threads_of_connection(shared.main().node.limits()),
             _permits: (permit, remote_permit),
             _open: shared.open_connections.subscribe(),
         }

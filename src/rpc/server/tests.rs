@@ -180,7 +180,7 @@ async fn pages_of_other_sites_leave_memory_for_large_requests_to_other_machines(
         let caller = client::caller(request, None, &link, &shared);
         shared.incoming(&caller).message()
     };
-    let whole = urls.main.node().limits.incoming_bytes / 2;
+    let whole = urls.main.node().limits().incoming_bytes / 2;
     let mut first = message(&of_page);
     assert!(first.add(whole));
     assert!(!message(&of_page).add(whole));

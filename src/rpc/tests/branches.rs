@@ -149,7 +149,7 @@ async fn no_path_of_a_branch_leads_to_the_main_chain() {
 
 #[tokio::test]
 async fn bad_options_and_the_limit_are_errors() {
-    let servers = Servers::configured(|config, _| config.limits.branches = 1).await;
+    let servers = Servers::configured(|config, _| config.settings.limits.branches = 1).await;
     for (options, wanted) in [
         (json!({"form": "a"}), "unknown key"),
         (json!({"from": "a"}), "no branch `a`"),
@@ -211,7 +211,7 @@ async fn a_socket_follows_its_branch_keeps_it_alive_and_ends_with_it() {
 
 #[tokio::test]
 async fn with_the_flag_numbered_paths_are_branches_as_in_prool() {
-    let servers = Servers::configured(|config, _| config.numbered_branches = true).await;
+    let servers = Servers::configured(|config, _| config.settings.numbered_branches = true).await;
     servers.call(1, "anvil_mine", json!([3])).await;
     assert_eq!(request(&servers, "GET /healthcheck", "").await.0, 200);
     call(&servers, "/1", "evm_mine", json!([])).await;
@@ -237,7 +237,7 @@ async fn with_the_flag_numbered_paths_are_branches_as_in_prool() {
 
 #[tokio::test]
 async fn a_lease_is_a_branch_until_its_release() {
-    let servers = Servers::configured(|config, _| config.numbered_branches = true).await;
+    let servers = Servers::configured(|config, _| config.settings.numbered_branches = true).await;
     let acquire = async || {
         let (_, body) = request(&servers, "POST /acquire", "").await;
         let lease: Value = serde_json::from_str(&body).unwrap();
@@ -275,7 +275,7 @@ async fn without_the_flag_numbered_paths_stay_the_main_chain() {
 #[tokio::test]
 async fn making_a_branch_needs_the_right_to_cheat() {
     let servers = Servers::configured(|config, _| {
-        (config.numbered_branches, config.cheats) = (true, false);
+        (config.settings.numbered_branches, config.settings.cheats) = (true, false);
     })
     .await;
     assert_eq!(servers.error(2, "branch_create", json!([])).await.0, -32601);
@@ -286,7 +286,8 @@ async fn making_a_branch_needs_the_right_to_cheat() {
 
 #[tokio::test]
 async fn branches_lie_behind_the_endpoint_of_the_config() {
-    let servers = Servers::configured(|config, _| config.endpoint = Some("/rpc".to_owned())).await;
+    let servers =
+        Servers::configured(|config, _| config.settings.endpoint = Some("/rpc".to_owned())).await;
     let made = call(&servers, "/rpc", "branch_create", json!([{"name": "a"}])).await;
     assert_eq!(made["url"], "http://localhost:1/rpc/branch/a");
     assert_eq!(head(&servers, "/rpc/branch/a").await, "0x0");

@@ -133,7 +133,8 @@ async fn keys_of_dev_accounts_stay_on_the_machine() {
     assert_eq!(keys[0]["address"], servers.account(0));
     let key = servers.cluster.node(1).local().spec().accounts[0].key;
     assert_eq!(keys[0]["privateKey"], key.to_string());
-    let servers = Servers::for_clients(elsewhere, |config, _| config.remote_admin = true).await;
+    let servers =
+        Servers::for_clients(elsewhere, |config, _| config.settings.remote_admin = true).await;
     let (code, message) = servers.error(1, "cluster_devKeys", json!([])).await;
     assert_eq!(code, i64::from(UNAUTHORIZED), "{message}");
 }

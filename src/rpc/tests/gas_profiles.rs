@@ -68,7 +68,7 @@ async fn equal_calls_are_one_node_and_the_rest_of_the_gas_is_explained() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn state_gas_counts_where_it_is_charged_even_if_it_is_given_back() {
-    let servers = Servers::of_chain(&spec(Hardfork::Amsterdam)).await;
+    let servers = Servers::of_chain(&spec(Hardfork::Amsterdam), None).await;
     let gas = |profile: &Value, node: usize| profile["nodes"][node]["ownGas"].as_u64().unwrap();
     // Clears slot 0, and reads another one.
     let inner = json!([INNER, "0x5f5f55600954"]);

@@ -83,7 +83,7 @@ impl Shape {
             Self::Whole => return whole_chain().await,
             Self::LateGenesis => {
                 spec.genesis.number = HEIGHT;
-                return Servers::of_chain(&Arc::new(spec)).await;
+                return Servers::of_chain(&Arc::new(spec), None).await;
             }
             Self::Pruned => {
                 let servers = whole_chain().await;
@@ -271,7 +271,7 @@ async fn searches_and_fee_histories_skip_a_gap() {
 async fn a_finalized_block_in_a_gap_is_the_one_before_the_gap() {
     let mut spec = ChainSpec::clone(&spec(Hardfork::LATEST));
     spec.dev.slots_in_an_epoch = 32;
-    let servers = Servers::of_chain(&Arc::new(spec)).await;
+    let servers = Servers::of_chain(&Arc::new(spec), None).await;
     load(
         &servers,
         &json!({"accounts": {}, "block": {"number": 1000}}),

@@ -4,8 +4,13 @@ use praline_test_features::layers::{imports, root_names};
 use std::{collections::BTreeSet, path::Path};
 
 /// From the lowest to the highest.
-const LAYERS: [&str; 6] = [
-    "protocol", "context", "methods", "adapters", "endpoint", "server",
+const LAYERS: [&[&str]; 6] = [
+    &["protocol"],
+    &["context", "debugger"],
+    &["methods"],
+    &["adapters"],
+    &["endpoint"],
+    &["server"],
 ];
 
 /// A node points back at the URLs that own it, for the methods that create them.
@@ -16,10 +21,14 @@ const EXCEPTION: (&str, &str) = ("context/node.rs", "endpoint");
 fn each_layer_imports_only_itself_and_those_below() {
     let mut wrong = Vec::new();
     for (index, layer) in LAYERS.iter().enumerate() {
-        let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join(layer);
-        let mut found = imports(&dir);
-        assert!(!found.is_empty(), "{layer}");
-        found.retain(|(_, name)| !LAYERS[..=index].contains(&name.as_str()));
+        let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+        let mut found: Vec<_> = layer
+            .iter()
+            .flat_map(|dir| imports(&root.join(dir)))
+            .collect();
+        assert!(!found.is_empty(), "{layer:?}");
+        let allowed = LAYERS[..=index].concat();
+        found.retain(|(_, name)| !allowed.contains(&name.as_str()));
         found.retain(|(file, name)| !(file.ends_with(EXCEPTION.0) && name == EXCEPTION.1));
         wrong.extend(found);
     }
@@ -63,9 +72,9 @@ fn only_the_adapters_ask_which_node_is_imitated() {
     let questions = [
         "Like::",
         "Persona",
-        "node.like",
-        "node.errors",
-        "node.failures",
+        "settings.like",
+        "settings.errors",
+        "settings.failures",
         "ErrorProfile::Anvil",
         "ErrorProfile::Ganache",
         "ErrorProfile::Hardhat",
@@ -77,7 +86,10 @@ fn only_the_adapters_ask_which_node_is_imitated() {
         );
     }
     assert_eq!(
-        uses_in(&["protocol", "context", "methods", "endpoint"], &questions),
+        uses_in(
+            &["protocol", "context", "debugger", "methods", "endpoint"],
+            &questions
+        ),
         BTreeSet::new()
     );
 }
@@ -96,7 +108,7 @@ fn no_code_reads_the_text_of_an_error() {
         ".message().starts_with(",
         ".message().strip_prefix(",
     ];
-    assert_eq!(uses_in(&LAYERS, &comparisons), BTreeSet::new());
+    assert_eq!(uses_in(&LAYERS.concat(), &comparisons), BTreeSet::new());
 }
 
 #[test]

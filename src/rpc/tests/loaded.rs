@@ -120,14 +120,14 @@ fn questions(sender: &str, hashes: &[Value]) -> Vec<(&'static str, Value)> {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_loaded_chain_has_the_traces_of_the_dumped_one_on_every_node() {
     for hardfork in [Hardfork::LATEST, Hardfork::Amsterdam] {
-        let source = Servers::of_chain(&spec(hardfork)).await;
+        let source = Servers::of_chain(&spec(hardfork), None).await;
         let hashes = populate(&source).await;
         let frames = source
             .call(1, "ots_traceTransaction", json!([hashes[1]]))
             .await;
         assert_eq!(frames.as_array().unwrap().len(), 9, "{frames}");
         let dump = source.call(1, "anvil_dumpState", json!([])).await;
-        let loaded = Servers::of_chain(&spec(hardfork)).await;
+        let loaded = Servers::of_chain(&spec(hardfork), None).await;
         loaded.call(2, "anvil_loadState", json!([dump])).await;
         let questions = questions(&source.account(0), &hashes);
         for (count, (method, params)) in questions.into_iter().enumerate() {
@@ -230,7 +230,7 @@ async fn a_block_that_cannot_be_executed_fails_no_search() {
     for mined in dump["transactions"].as_array_mut().unwrap() {
         mined["info"]["traces"] = json!([]);
     }
-    let loaded = Servers::of_chain(&spec(Hardfork::Berlin)).await;
+    let loaded = Servers::of_chain(&spec(Hardfork::Berlin), None).await;
     load(&loaded, &dump).await;
     let (_, message) = loaded
         .error(1, "trace_transaction", json!([hashes[2]]))

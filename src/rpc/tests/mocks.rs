@@ -101,7 +101,7 @@ async fn the_other_calls_of_arbitrums_precompile_still_work() {
     use praline_chain::{l2::FamilyName, spec::Hardfork, testing::spec};
     let mut spec = (*spec(Hardfork::LATEST)).clone();
     spec.forks.family = FamilyName::Arbitrum.into();
-    let servers = Servers::of_chain(&std::sync::Arc::new(spec)).await;
+    let servers = Servers::of_chain(&std::sync::Arc::new(spec), None).await;
     let arb_sys = "0x0000000000000000000000000000000000000064";
     (servers.call(1, "anvil_setCode", json!([arb_sys, "0xfe"]))).await;
     let chain_id = json!([{"to": arb_sys, "data": "0xd127f54a"}]);

@@ -123,7 +123,7 @@ async fn a_batch_of_an_unknown_or_locked_account_is_unauthorized() {
 }
 
 async fn like(like: Like) -> Servers {
-    Servers::configured(move |config, _| config.like = Some(like)).await
+    Servers::configured(move |config, _| config.settings.like = Some(like)).await
 }
 
 async fn timestamp(servers: &Servers) -> u64 {
@@ -137,7 +137,7 @@ async fn like_anvil_and_ganache_an_increase_returns_the_requested_sum() {
         let mut spec =
             (*praline_chain::testing::spec(praline_chain::spec::Hardfork::LATEST)).clone();
         spec.local.shares_seconds = Some(true);
-        let imitate = move |config: &mut crate::RpcConfig, _| config.like = Some(node);
+        let imitate = move |config: &mut crate::RpcConfig, _| config.settings.like = Some(node);
         let servers = Servers::serving(&spec.into(), crate::server::is_local, imitate).await;
         let increase = async || {
             servers.call(1, "evm_mine", json!([{"blocks": 60}])).await;
@@ -169,7 +169,7 @@ async fn like_anvil_the_first_snapshot_is_0_and_the_first_price_2_gwei() {
     let mut spec = praline_chain::testing::spec(praline_chain::spec::Hardfork::LATEST);
     std::sync::Arc::make_mut(&mut spec).local.habits = Like::Anvil.persona().habits;
     let servers = Servers::serving(&spec, crate::server::is_local, |config, _| {
-        config.like = Some(Like::Anvil);
+        config.settings.like = Some(Like::Anvil);
     })
     .await;
     assert_eq!(
@@ -217,7 +217,8 @@ async fn with_like_blocks_have_a_total_difficulty_and_creations_get_their_estima
 #[tokio::test(flavor = "multi_thread")]
 async fn like_hardhat_gas_above_the_cap_is_rejected() {
     let servers = Servers::configured(|config, _| {
-        (config.like, config.errors) = (Some(Like::Hardhat), ErrorProfile::Hardhat);
+        (config.settings.like, config.settings.errors) =
+            (Some(Like::Hardhat), ErrorProfile::Hardhat);
     })
     .await;
     let request = |gas: &str| json!([{"from": servers.account(0), "to": OTHER, "gas": gas}]);

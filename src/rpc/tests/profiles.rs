@@ -20,8 +20,8 @@ fn contract(number: usize) -> String {
 
 async fn with_contracts(errors: ErrorProfile, failures: Failures) -> Servers {
     let servers = Servers::configured(|config, _| {
-        config.errors = errors;
-        config.failures = failures;
+        config.settings.errors = errors;
+        config.settings.failures = failures;
     })
     .await;
     for (number, code) in [BOOM, EMPTY_REVERT, INVALID, ENDLESS]

@@ -31,7 +31,7 @@ async fn an_empty_memory_and_the_genesis_block_are_empty_lists() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn like_hardhat_steps_have_padded_words_memory_and_storage() {
-    let servers = Servers::configured(|config, _| config.like = Some(Like::Hardhat)).await;
+    let servers = Servers::configured(|config, _| config.settings.like = Some(Like::Hardhat)).await;
     let word = |number: u8| format!("{number:064x}");
     let all = steps(&servers, json!({})).await;
     assert_eq!(all[0]["storage"], json!({}));
@@ -64,7 +64,7 @@ async fn errors_have_the_messages_of_anvil_and_hardhat() {
         ),
     ];
     for (profile, message, unknown) in cases {
-        let servers = Servers::configured(|config, _| config.errors = profile).await;
+        let servers = Servers::configured(|config, _| config.settings.errors = profile).await;
         servers
             .call(1, "anvil_setCode", json!([CONTRACT, REVERTS]))
             .await;
@@ -83,8 +83,8 @@ async fn errors_have_the_messages_of_anvil_and_hardhat() {
 #[tokio::test(flavor = "multi_thread")]
 async fn hardhats_matchers_find_data_in_a_transaction_that_halts() {
     let servers = Servers::configured(|config, _| {
-        config.errors = ErrorProfile::Hardhat;
-        config.failures = Failures::AsHardhat;
+        config.settings.errors = ErrorProfile::Hardhat;
+        config.settings.failures = Failures::AsHardhat;
     })
     .await;
     for (code, number) in [("0xfe", 3), ("0x5b5f56", -32000)] {
@@ -98,7 +98,7 @@ async fn hardhats_matchers_find_data_in_a_transaction_that_halts() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn like_anvil_estimates_are_exact_and_a_failing_transaction_is_mined() {
-    let servers = Servers::configured(|config, _| config.like = Some(Like::Anvil)).await;
+    let servers = Servers::configured(|config, _| config.settings.like = Some(Like::Anvil)).await;
     // Calls `OTHER` with all gas, and fails if that does.
     let forwards = "0x5f5f5f5f5f620c0de15af1600f57fe5b";
     for set in [[CONTRACT, forwards], [OTHER, STORES]] {
@@ -126,7 +126,7 @@ async fn like_anvil_estimates_are_exact_and_a_failing_transaction_is_mined() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn like_ganache_steps_have_quantities_and_an_error() {
-    let servers = Servers::configured(|config, _| config.like = Some(Like::Ganache)).await;
+    let servers = Servers::configured(|config, _| config.settings.like = Some(Like::Ganache)).await;
     let step = steps(&servers, json!({})).await[0].take();
     assert!(step["gas"].as_str().unwrap().starts_with("0x"));
     assert_eq!(json!([step["error"], step["memory"]]), json!(["", []]));

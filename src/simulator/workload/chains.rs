@@ -35,14 +35,10 @@ const NAMES: [&str; 3] = ["a", "b", "c"];
 pub(crate) fn settings(member: u64) -> ChainSettings {
     ChainSettings {
         idle_ms: if member == 1 { 600_000 } else { 300 },
-        ttl_ms: 0,
+        // At the second member, chains keep making room for each other.
+        memory_bytes_max: if member == 2 { 400 << 10 } else { u64::MAX },
         ..ChainSettings::default()
     }
-}
-
-/// Returns a member's budget of memory. At the second member, chains keep making room for each other.
-pub(crate) fn memory_bytes(member: u64) -> u64 {
-    if member == 2 { 400 << 10 } else { u64::MAX }
 }
 
 /// What clients know of a chain.
@@ -106,7 +102,7 @@ impl ChainClients {
                 if let Err(problem) = clients.act(&process.replica, name, (kind, count)).await
                     && !problem.contains(crate::world::disk::BAD_READ)
                     && !problem.contains(crate::world::disk::POWER_LOSS)
-                    && !(memory_bytes(process.owner.node) < u64::MAX
+                    && !(settings(process.owner.node).memory_bytes_max < u64::MAX
                         && problem.contains("no room for the chain"))
                 {
                     invariants.violated(format!("node {}: {problem}", process.owner.node));

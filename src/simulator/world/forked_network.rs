@@ -205,7 +205,7 @@ pub(crate) fn call(from: Address, value: u64) -> Write {
 
 /// Replaces the chain with a fork of the upstream network.
 pub(crate) async fn fork(replica: &Replica) -> Reply {
-    match replica.fork(ForkTarget::default()).await {
+    match replica.fork(ForkTarget::default(), None).await {
         Ok(()) => Reply::Done(Outcome::Done),
         Err(error) => refused(&error),
     }

@@ -26,10 +26,9 @@ use praline_consensus::{
     disk::{DiskLog, Sizes},
 };
 use praline_replica::{
-    MembersChange, Reads, Replica, ReplicaConfig,
+    MemberParts, MemberSettings, MembersChange, Replica,
     assemble::{AssembleError, ConsensusSetup, MemberStorage, OpenedMember},
     environment::Environment,
-    follow_members,
 };
 use praline_types::{Member, MemberId, PublicKey, RequestId};
 use std::{
@@ -60,6 +59,24 @@ pub(crate) struct Common {
     pub(crate) has_chains: bool,
     /// The newest blocks, for `view`.
     pub(crate) newest: NewestBlocks,
+}
+
+impl Common {
+    fn settings(&self, id: MemberId, members: BTreeMap<MemberId, Member>) -> MemberSettings {
+        let blocks = self
+            .kept_blocks
+            .map(|count| Window::Blocks(count + (id - 1) % 3));
+        let window = self.kept_seconds.map(Window::Seconds).or(blocks);
+        MemberSettings {
+            consensus: self.consensus.clone(),
+            timeout_ms: self.timeout_ms,
+            keep: Some(KeepHistory::new(window, None)),
+            chains: self
+                .has_chains
+                .then(|| crate::workload::chains::settings(id)),
+            ..MemberSettings::new(id, members, Arc::clone(&self.spec))
+        }
+    }
 }
 
 /// The parts of a node that outlive its processes.
@@ -175,8 +192,6 @@ impl MemberStorage<Simulated> for SimStorage {
 }
 
 /// Starts a process from the node's disk. The error is the message that an operator would see.
-// One function, so that the steps are in the same order as in the program.
-#[allow(clippy::too_many_lines)]
 pub(crate) async fn start(
     common: Common,
     hardware: Hardware,
@@ -192,17 +207,13 @@ pub(crate) async fn start(
         sizes: common.sizes,
         owner,
     };
-    let newest = common.newest;
+    let newest = common.newest.clone();
     let opened = OpenedMember::<Simulated>::open(
+        Arc::new(common.settings(hardware.id, members.clone())),
         Arc::new(storage),
-        common.spec,
         Box::new(move |event| newest.record(&event)),
-        members.len() == 1,
     );
     let opened = opened.await.map_err(text)?;
-    opened
-        .prepared()
-        .limit_chains(crate::workload::chains::memory_bytes(owner.node), false);
     let applier = opened.prepared().applier();
     invariants.check_position(
         owner,
@@ -219,9 +230,6 @@ pub(crate) async fn start(
         network.set_cluster(owner, Some(known));
     }
     let setup = ConsensusSetup {
-        config: common.consensus,
-        id: hardware.id,
-        members: members.clone(),
         transport: Arc::new(SimTransport {
             network: network.clone(),
             owner,
@@ -237,13 +245,6 @@ pub(crate) async fn start(
     });
     let started = opened.start_consensus(setup, application).await;
     let started = started.map_err(text)?;
-    let config = ReplicaConfig {
-        id: hardware.id,
-        members,
-        timeout_ms: common.timeout_ms,
-        reads: Reads::Linearizable,
-        limits: Arc::default(),
-    };
     let environment: Arc<dyn Environment> = Arc::new(SimEnvironment {
         owner,
         clock_ms: hardware.clock_ms,
@@ -252,22 +253,12 @@ pub(crate) async fn start(
     let on_change = move |change: MembersChange| {
         network.set_members(owner, &change.connected.into_keys().collect());
     };
-    follow_members(started.consensus(), config.clone(), &environment, on_change);
-    let running = started.run(config, &environment);
-    let upstream = SimUpstream::new(hardware.id);
-    running.replica.set_upstream(Arc::new(upstream));
-    let window = common
-        .kept_blocks
-        .map(|count| Window::Blocks(count + (hardware.id - 1) % 3));
-    let window = common.kept_seconds.map(Window::Seconds).or(window);
-    running
-        .replica
-        .set_keep_history(KeepHistory::new(window, None));
-    if common.has_chains {
-        running
-            .replica
-            .run_chains(crate::workload::chains::settings(owner.node));
-    }
+    let parts = MemberParts {
+        upstream: Some(Arc::new(SimUpstream::new(hardware.id))),
+        ..MemberParts::new(environment)
+    };
+    let running = started.run(parts, on_change);
+    running.replica.complete(None);
     executor::spawn(flush(running.archive, owner));
     executor::spawn(watch(running.consensus.clone(), owner));
     Ok(Process {

@@ -43,7 +43,7 @@ test('keys of one’s own are given for the token of the printed address alone (
     const config = await read(query);
     assert.ok(secrets.every((secret) => !config.includes(secret)), query);
     assert.equal(JSON.parse(config).tabs.length, 3);
-    assert.ok(JSON.parse(config).rules.accounts.every(({ key }) => BigInt(key) === 0n), query);
+    assert.ok(JSON.parse(JSON.parse(config).settings).spec.accounts.every(({ key }) => BigInt(key) === 0n), query);
   }
   const config = await read(`?${token}`);
   assert.ok(secrets.every((secret) => config.includes(secret)));

@@ -3,14 +3,11 @@
 use serde::{Deserialize, Serialize};
 
 /// The habits in a node's config. They decide what the leader accepts and builds, and how calls run.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[allow(clippy::struct_excessive_bools)] // independent habits, not the states of one machine
 pub struct Habits {
     /// The habits that the leader has to log before they apply.
     pub logged: LoggedHabits,
-    /// Whether an older release of the node is imitated. The server's released config cannot say
-    /// so.
-    pub is_of_older_release: bool,
     /// Whether a client may name any timestamp for a block, even one before its parent's.
     pub names_past_times: bool,
     /// Whether `evm_increaseTime` comes on top of a fixed step between timestamps, instead of replacing one step.
@@ -69,7 +66,7 @@ pub struct LoggedHabits {
 }
 
 /// How calls and estimates treat the base fee.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum CallBaseFee {
     /// As in geth, a price must reach the base fee, and a call without a price sees a base fee of zero.
     #[default]
@@ -94,7 +91,6 @@ impl Habits {
             skips_mocked_system_calls: false,
             contracts_see_chain_one: false,
         },
-        is_of_older_release: false,
         names_past_times: false,
         increase_adds_to_step: false,
         keeps_named_time: false,

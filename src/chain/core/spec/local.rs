@@ -2,9 +2,10 @@
 //! config's digest. No log entry depends on them.
 
 use super::habits::{Habits, LoggedHabits};
+use serde::{Deserialize, Serialize};
 
 /// The settings of one node that its chain needs.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LocalOptions {
     /// Whether this node, as the leader, lets blocks share a second; `None`: it keeps the chain's rule.
     pub shares_seconds: Option<bool>,
@@ -15,6 +16,4 @@ pub struct LocalOptions {
     pub habits_in_force: LoggedHabits,
     /// The base fee that the user has chosen, in wei. It applies again after a dump is loaded.
     pub chosen_base_fee: Option<u64>,
-    /// Whether the main chain allows for clients that remember an earlier chain.
-    pub keeps_wallets: bool,
 }

@@ -44,7 +44,7 @@ fn read_dialect(typed: &[OsString]) -> Reading {
     };
     let mut warnings = Vec::new();
     let words = if persona.starts_like_ganache {
-        yargs::rewrite(&texts, persona.habits.is_of_older_release, &mut warnings)
+        yargs::rewrite(&texts, persona.starts_like_ganache_6, &mut warnings)
     } else if persona.starts_like_anvil {
         anvil::rewrite(&texts, &mut warnings)
     } else {

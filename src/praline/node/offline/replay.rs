@@ -29,20 +29,23 @@ use praline_chain::{
     command::{Command, Outcome},
     disk::{ChainStore, FILE_NAME, OpenError},
     evm::trace::TraceError,
+    facts::{Certainty, FactKey},
+    refresh::RefreshReport,
     spec::{ChainSpec, Hardfork},
 };
 use praline_consensus::{
-    Application as _, ApplicationError, MemberChange, MembershipError,
+    Application as _, ApplicationError,
     disk::{LogError, LogReader},
     payload_of,
 };
 use praline_replica::{
-    Prepared, StartError,
+    Prepared, Replica, StartError,
     api::{Backend, ClusterStatus, ReadError, WriteError},
     backup::BackupError,
+    upstream::{ForkTarget, UpstreamError},
 };
 use praline_types::RequestId;
-use praline_types::{LogIndex, MemberId, Role};
+use praline_types::{LogIndex, Role};
 use std::{
     fs::{File, TryLockError},
     io,
@@ -408,14 +411,39 @@ impl Replayed {
     }
 }
 
+fn refuse_change<T: Send + 'static>() -> BoxFuture<'static, Result<T, WriteError>> {
+    let message = "this chain is a replay, which is only read".to_owned();
+    Box::pin(async { Err(Rejection::InvalidValue(message).into()) })
+}
+
 impl Backend for Replayed {
     fn submit(
         &self,
         _: Command,
         _: Option<RequestId>,
     ) -> BoxFuture<'_, Result<Outcome, WriteError>> {
-        let message = "this chain is a replay, which is only read".to_owned();
-        Box::pin(async { Err(Rejection::InvalidValue(message).into()) })
+        refuse_change()
+    }
+
+    fn fetch_facts(&self, _: Vec<FactKey>, _: Certainty) -> BoxFuture<'_, Result<(), WriteError>> {
+        Box::pin(async { Err(UpstreamError::NoUrl.into()) })
+    }
+
+    fn fork(&self, _: ForkTarget, _: Option<RequestId>) -> BoxFuture<'_, Result<(), WriteError>> {
+        refuse_change()
+    }
+
+    fn refresh(
+        &self,
+        _: Option<String>,
+        _: bool,
+        _: Option<RequestId>,
+    ) -> BoxFuture<'_, Result<RefreshReport, WriteError>> {
+        refuse_change()
+    }
+
+    fn member(&self) -> Option<&Replica> {
+        None
     }
 
     fn read(&self) -> BoxFuture<'_, Result<Arc<Chain>, ReadError>> {
@@ -443,13 +471,6 @@ impl Backend for Replayed {
             blocked: None,
             members: Vec::new(),
         }
-    }
-
-    fn change_members(
-        &self,
-        _change: MemberChange,
-    ) -> BoxFuture<'_, Result<MemberId, MembershipError>> {
-        Box::pin(async { Err(MembershipError::NotLeader { leader: None }) })
     }
 
     fn now_ms(&self) -> u64 {

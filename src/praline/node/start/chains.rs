@@ -1,14 +1,10 @@
-//! Gives the members their settings for named chains, and creates the chains of the config that the cluster lacks.
+//! Connects the networks of named chains, and creates the chains of the config that the cluster
+//! lacks.
 
 use super::{lost_by_state, settings::Difference};
 use crate::{
     config::Config,
-    node::{
-        NodeError,
-        dir::{data_dir::DataRoot, survey::DirSurvey},
-        nodes::Shared,
-        retry::RETRY_PAUSE,
-    },
+    node::{NodeError, dir::survey::DirSurvey, nodes::Shared, retry::RETRY_PAUSE},
     telemetry::{Notice, Printer},
 };
 use futures::future::try_join_all;
@@ -16,11 +12,11 @@ use praline_chain::{ForkChoices, catalogue::Recipe};
 use praline_replica::{
     Replica,
     api::{Backend as _, WriteError},
-    chains::{ChainError, ChainSettings, ChainSummary, NewChain},
+    chains::{ChainError, ChainSummary, NewChain},
     upstream::Upstream,
 };
 use praline_upstream::{Client, Options};
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 /// The pause before a member tries again to create a chain, if other members may start later.
 const FAILURE_PAUSE: Duration = Duration::from_secs(10);
@@ -32,9 +28,12 @@ const UNMARKED_TTL_MS: u64 = 7 * 86_400_000;
 
 pub(super) const NAMED_CHAINS: &str = "named chains";
 
-/// Returns the member's own settings. The networks share the timeouts and the cache of `[fork]`, and not its headers, which may be secret.
-pub(in crate::node) fn settings(config: &Config, root: Option<&DataRoot>) -> ChainSettings {
-    let (own, usual) = (&config.chains, ChainSettings::default());
+/// Returns the networks that chains may fork. They share the timeouts and the cache of `[fork]`,
+/// and not its headers, which may be secret.
+pub(super) fn networks(config: &Config) -> BTreeMap<String, Arc<dyn Upstream>> {
+    if config.fork.offline {
+        return BTreeMap::new();
+    }
     let options = Options {
         headers: Vec::new(),
         choices: ForkChoices {
@@ -44,19 +43,13 @@ pub(in crate::node) fn settings(config: &Config, root: Option<&DataRoot>) -> Cha
         },
         ..config.fork.options.clone()
     };
-    let networks = own.networks.iter().filter(|_| !config.fork.offline);
-    let networks = networks.map(|(name, network)| {
+    let networks = config.chains.networks.iter().map(|(name, network)| {
         (
             name.clone(),
             Arc::new(Client::new(network.0.clone(), options.clone())) as Arc<dyn Upstream>,
         )
     });
-    ChainSettings {
-        networks: networks.collect(),
-        idle_ms: (own.idle_seconds).map_or(usual.idle_ms, |seconds| seconds.saturating_mul(1000)),
-        refusal: lost_by_state(config, root, NAMED_CHAINS).map(|error| error.to_string()),
-        ..usual
-    }
+    networks.collect()
 }
 
 /// Refuses a config that names another fork, block or chain id for a stored chain, and a restored

@@ -49,7 +49,7 @@ fn writes_of_ganache(config: &Config, chain: &Chain) -> Vec<Write> {
         .is_some_and(|fork| fork.point().number == chain.head().header.number)
     {
         // ganache 7 repeats the forked block's base fee, and ganache 6 has none.
-        let is_version_6 = config.local.habits.is_of_older_release;
+        let is_version_6 = config.server.like == Some(Like::Ganache6);
         if let Some(forked) = chain.head().header.base_fee_per_gas
             && !config.is_written("fork", "own_base_fee")
         {

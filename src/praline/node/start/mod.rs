@@ -117,7 +117,9 @@ pub(crate) async fn start(
         local_peers: LocalPeers::default(),
         siblings: praline_replica::Siblings::default(),
         upstream: forking::upstream(&config.fork),
-        chains: chains::settings(&config, root.as_ref()),
+        networks: chains::networks(&config),
+        chains_refusal: lost_by_state(&config, root.as_ref(), chains::NAMED_CHAINS)
+            .map(|error| error.to_string()),
         output: Output::new(&config.display, printer),
         printer: printer.clone(),
         owner: owner_file(&config, &slots, printer),
@@ -247,9 +249,6 @@ async fn complete(
     surveys: &[DirSurvey],
     continues: bool,
 ) -> Result<(), NodeError> {
-    for member in members {
-        shared.complete(member);
-    }
     let Some(member) = members.first() else {
         return Ok(());
     };
@@ -332,7 +331,7 @@ async fn configure(
     let ids = members.iter().map(|member| member.backend().status().node);
     let declaration = policy::declaration(&config, ids.collect(), phrase.source);
     for member in members {
-        member.backend().declare_config(declaration.clone());
+        member.backend().complete(Some(declaration.clone()));
     }
     // A used log may have entries about settings that are not applied yet.
     let must_share = replica.has_unshared_config() || surveys.iter().any(DirSurvey::is_used);

@@ -14,7 +14,7 @@ pub(super) async fn resume(
     (member, row): (&Member, &NodeRow),
     continues: bool,
 ) -> Result<Option<Arc<ClientMemory>>, NodeError> {
-    if !shared.config.local.keeps_wallets || shared.root.is_none() {
+    if !shared.config.keeps_wallets() || shared.root.is_none() {
         return Ok(None);
     }
 

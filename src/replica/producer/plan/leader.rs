@@ -36,6 +36,8 @@ pub(in crate::producer) struct Node {
     pub(in crate::producer) environment: Arc<dyn Environment>,
     pub(in crate::producer) shared: Arc<Shared>,
     pub(in crate::producer) limits: Arc<NodeLimits>,
+    /// See [`Leader::keeps_wallets`].
+    pub(in crate::producer) keeps_wallets: bool,
     /// The time limit for executing a block.
     pub(in crate::producer) build_ms: u64,
     /// `None` for a branch, which has no followers.
@@ -92,9 +94,7 @@ impl<'a> Leader<'a> {
 
     /// Returns whether the chain allows for clients that remember an earlier one.
     pub(in crate::producer) fn keeps_wallets(&self) -> bool {
-        self.chain.configured_spec().local.keeps_wallets
-            && self.node.shared.branch.is_none()
-            && !self.node.shared.is_named
+        self.node.keeps_wallets && self.node.shared.branch.is_none() && !self.node.shared.is_named
     }
 }
 

@@ -6,7 +6,7 @@ mod pool;
 mod prune;
 
 use super::plan::{Leader, Task};
-use crate::{config::ReplicaConfig, outcomes};
+use crate::{config::MemberSettings, outcomes};
 use futures::future::BoxFuture;
 use std::time::Duration;
 
@@ -34,7 +34,7 @@ pub(super) trait Job: Send {
 }
 
 /// Returns all jobs, in the order of their turns.
-pub(super) fn jobs(config: &ReplicaConfig) -> Vec<Box<dyn Job>> {
+pub(super) fn jobs(config: &MemberSettings) -> Vec<Box<dyn Job>> {
     let outcome_ms = outcomes::retention_ms(config.timeout_ms);
     vec![
         Box::new(ChaosUrls),

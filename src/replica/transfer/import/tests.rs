@@ -1,17 +1,16 @@
 #![allow(clippy::unwrap_used)]
 use super::*;
-use crate::{
-    api::{ClusterStatus, MemberChange, MembershipError},
-    testing::TestCluster,
-};
+use crate::{Replica, api::ClusterStatus, testing::TestCluster, upstream::ForkTarget};
 use futures::future::BoxFuture;
 use praline_chain::{
     Chain,
     archive::Archive,
+    facts::{Certainty, FactKey},
+    refresh::RefreshReport,
     spec::Hardfork,
     testing::{TestNode, spec},
 };
-use praline_types::MemberId;
+use praline_types::RequestId;
 use std::sync::{Mutex, PoisonError};
 
 /// A node that is behind the cluster until it performs a read.
@@ -31,7 +30,7 @@ impl Backend for Behind {
     fn submit(
         &self,
         _: praline_chain::command::Command,
-        _: Option<praline_types::RequestId>,
+        _: Option<RequestId>,
     ) -> BoxFuture<'_, Result<Outcome, WriteError>> {
         // The leader has the block already, so the block does not fit on its head.
         let bad = BadBlock {
@@ -57,8 +56,22 @@ impl Backend for Behind {
     fn status(&self) -> ClusterStatus {
         unreachable!("an import does not ask for it")
     }
-    fn change_members(&self, _: MemberChange) -> BoxFuture<'_, Result<MemberId, MembershipError>> {
-        unreachable!("an import changes no members")
+    fn fetch_facts(&self, _: Vec<FactKey>, _: Certainty) -> BoxFuture<'_, Result<(), WriteError>> {
+        unreachable!("an import needs no network")
+    }
+    fn fork(&self, _: ForkTarget, _: Option<RequestId>) -> BoxFuture<'_, Result<(), WriteError>> {
+        unreachable!("an import needs no network")
+    }
+    fn refresh(
+        &self,
+        _: Option<String>,
+        _: bool,
+        _: Option<RequestId>,
+    ) -> BoxFuture<'_, Result<RefreshReport, WriteError>> {
+        unreachable!("an import needs no network")
+    }
+    fn member(&self) -> Option<&Replica> {
+        None
     }
     fn now_ms(&self) -> u64 {
         0

@@ -57,7 +57,7 @@ async fn send(mut exchange: Exchange<'_>) -> RpcResult {
 
 /// Without `vmErrorsOnRPCResponse`, the data of a revert is the call's result.
 async fn call(exchange: Exchange<'_>) -> RpcResult {
-    let hides_failures = exchange.call.node.failures == Failures::InReceipts;
+    let hides_failures = exchange.call.node.settings.failures == Failures::InReceipts;
     ganache7::call(exchange).await.or_else(|error| {
         error
             .failure_data()

@@ -13,6 +13,7 @@ pub(super) static PERSONA: Persona = Persona {
     // A link named `ganache-cli` has selected ganache 7 in earlier releases.
     programs: &[],
     version: "Ganache CLI v6.12.2 (ganache-core: 2.13.2)",
+    starts_like_ganache_6: true,
     defaults: &[
         ("server.vm_errors_on_rpc_response", "true"),
         ("chain.hardfork", "muirGlacier"),
@@ -22,7 +23,6 @@ pub(super) static PERSONA: Persona = Persona {
     ],
     habits: {
         let mut habits = GANACHE_7.habits;
-        habits.is_of_older_release = true;
         habits.logged.contracts_see_chain_one = true;
         habits
     },

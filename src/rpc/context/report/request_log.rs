@@ -1,6 +1,6 @@
 //! Reports requests to the program's log.
 
-use super::narration::Narrator;
+use crate::debugger::narration::Narrator;
 use std::sync::Arc;
 
 /// Receives reports about requests. Also implemented for closures, which receive only the method name of each call.

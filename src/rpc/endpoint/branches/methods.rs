@@ -99,7 +99,7 @@ async fn create(call: Call, options: Option<BranchOptions>) -> RpcResult {
     let origin = |point, set| Origin {
         point,
         parent: parent.branch.clone(),
-        ttl: Some(ttl.unwrap_or(call.node.limits.branch_idle)).filter(|ttl| !ttl.is_zero()),
+        ttl: Some(ttl.unwrap_or(call.node.limits().branch_idle)).filter(|ttl| !ttl.is_zero()),
         set,
     };
     let path = format!("{PREFIX}{name}");
@@ -146,7 +146,7 @@ async fn create(call: Call, options: Option<BranchOptions>) -> RpcResult {
     } else {
         let mut point = parent.backend.branch_point().await?;
         if let Some(block) = options.block {
-            point = at_block(point, block).await?;
+            point = at_block(point, block)?;
         }
         urls.branches.create(&call, &name, origin(point, None))?;
     }
@@ -204,7 +204,7 @@ pub(crate) fn set_of(call: &Call, urls: &Arc<Urls>, branch: &str) -> Vec<Arc<Url
 }
 
 /// Returns the point from which to branch at the given block.
-async fn at_block(head: BranchPoint, id: BlockId) -> Result<BranchPoint, RpcError> {
+fn at_block(head: BranchPoint, id: BlockId) -> Result<BranchPoint, RpcError> {
     let block = if is_pending(id) {
         None
     } else {
@@ -214,7 +214,7 @@ async fn at_block(head: BranchPoint, id: BlockId) -> Result<BranchPoint, RpcErro
     let (first, last) = (chain.spec().genesis.number, chain.head().header.number);
     match block.map(|block| block.header.number) {
         Some(number) if number == last => Ok(head),
-        Some(number) if number >= first => Ok(head.earlier(last - number).await?),
+        Some(number) if number >= first => Ok(head.earlier(last - number)?),
         _ => Err(RpcError::server(format!(
             "header not found: a branch can begin at blocks {first} to {last}"
         ))),

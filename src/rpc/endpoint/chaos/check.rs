@@ -155,7 +155,7 @@ async fn report<T: Serialize + Send + 'static>(
     let judged = others.into_iter().zip(is_removed);
     let removed = judged.filter_map(|(kept, is_removed)| is_removed.then_some(kept.shown));
     report.removed = removed.collect();
-    let limit = call.node.limits.response_bytes;
+    let limit = call.node.limits().response_bytes;
     call.run(move || Json::of(&report, limit)).await
 }
 

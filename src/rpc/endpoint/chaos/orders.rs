@@ -183,7 +183,7 @@ impl Provider {
         let origin = Origin {
             host: Arc::clone(&call.node.host),
             grant: call.caller.grant.clone(),
-            ttl: Some(ttl.unwrap_or(call.node.limits.branch_idle)).filter(|ttl| !ttl.is_zero()),
+            ttl: Some(ttl.unwrap_or(call.node.limits().branch_idle)).filter(|ttl| !ttl.is_zero()),
         };
         let script = Script::new(faults, seed);
         let provider = urls.providers.add(name, chain, origin, script)?;

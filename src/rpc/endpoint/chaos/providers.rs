@@ -75,7 +75,7 @@ impl Providers {
                 "the chaos URL \"{name}\" exists; change it with chaos_set, or delete it first"
             )));
         }
-        let limit = chain.node.limits.chaos_urls(Group::Local);
+        let limit = chain.node.limits().chaos_urls(Group::Local);
         limit.check(self.of_node().len() + 1, "chaos URLs")?;
         let provider = self.start(name.clone(), chain, origin, script)?;
         by_name.insert(name, Arc::clone(&provider));

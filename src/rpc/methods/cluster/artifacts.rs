@@ -2,10 +2,8 @@
 //! remembers. Web pages need a token to read them, because the project may be private.
 
 use crate::{
-    context::{
-        call::{Call, RpcResult},
-        contracts::remembered::Additions,
-    },
+    context::call::{Call, RpcResult},
+    debugger::contracts::remembered::Additions,
     methods::table::{Method, methods},
     protocol::{
         error::RpcError,
@@ -34,7 +32,7 @@ impl From<ArtifactError> for RpcError {
 
 /// Lists artifacts as `[{path, modified}]`, with `modified` in Unix milliseconds; empty without a directory.
 async fn list(call: Call) -> RpcResult {
-    let listed = match call.node.contracts.directories().cloned() {
+    let listed = match call.node.debugger.contracts.directories().cloned() {
         Some(artifacts) => call.run(move || Ok(artifacts.list())).await?,
         None => Vec::new(),
     };
@@ -58,9 +56,15 @@ async fn read<T: 'static>(
     read: fn(&Directories, &str) -> Result<T, ArtifactError>,
     write: fn(&T) -> Json,
 ) -> RpcResult {
-    let artifacts = call.node.contracts.directories().cloned().ok_or_else(|| {
-        RpcError::server("this node has no artifacts; start it with `--artifacts DIR`")
-    })?;
+    let artifacts = call
+        .node
+        .debugger
+        .contracts
+        .directories()
+        .cloned()
+        .ok_or_else(|| {
+            RpcError::server("this node has no artifacts; start it with `--artifacts DIR`")
+        })?;
     call.run(move || Ok(write(&read(&artifacts, &path)?))).await
 }
 
@@ -75,7 +79,7 @@ impl Argument for Publication {
 
 /// Returns the backend whose log has the remembered contracts, also for a call to a branch.
 fn main_chain(call: &Call) -> Result<Arc<dyn Backend>, RpcError> {
-    let main = call.node.contracts.main();
+    let main = call.node.debugger.contracts.main();
     main.ok_or_else(|| RpcError::server("the node is stopping"))
 }
 
@@ -85,7 +89,7 @@ async fn publish(call: Call, mut publication: Publication) -> RpcResult {
     // An earlier request may have sent a source through another node.
     main.read().await?;
     let archive = Arc::clone(main.archive());
-    let contracts = Arc::clone(&call.node.contracts);
+    let contracts = Arc::clone(&call.node.debugger.contracts);
     let select = move || {
         // The newest version is used, so one that lacks sources would hide a complete one.
         let known = contracts.remembered();

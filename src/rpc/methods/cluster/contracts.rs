@@ -4,8 +4,8 @@ use crate::{
     context::{
         call::{Call, RpcResult},
         old_states::creations,
-        traces::run_traced,
     },
+    debugger::traces::run_traced,
     methods::table::{Method, methods},
     protocol::format::{Json, Object},
 };

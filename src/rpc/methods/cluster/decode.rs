@@ -6,8 +6,8 @@ use crate::{
     context::{
         call::{Call, RpcResult},
         execution::at,
-        report::kept_failures::FailureId,
     },
+    debugger::kept_failures::FailureId,
     methods::{
         forked::with_facts,
         table::{FromParam, Method, Parameter, methods},
@@ -119,6 +119,7 @@ impl NamingState {
         match self.failure {
             Some(id) => call
                 .node
+                .debugger
                 .kept_failures
                 .get(id, &call.caller)?
                 .context
@@ -126,7 +127,7 @@ impl NamingState {
             None => at(
                 view,
                 self.block.unwrap_or_default(),
-                call.node.limits.call_gas.of(call.group()),
+                call.node.limits().call_gas.of(call.group()),
                 run,
             ),
         }
@@ -141,9 +142,9 @@ async fn decode(call: Call, items: Vec<Encoded>, state: NamingState) -> RpcResul
     }
     let has_names = call.may_read_names();
     let lookup = call.lookup();
-    let has_sourcify = call.node.contracts.has_sourcify();
+    let has_sourcify = call.node.debugger.contracts.has_sourcify();
     let own = call.clone();
-    let bytes_max = call.node.limits.response_bytes;
+    let bytes_max = call.node.limits().response_bytes;
     call.run_on_view(move |view| {
         let project = if has_names {
             lookup.project(view)

@@ -65,7 +65,7 @@ fn refuse_branch(call: &Call) -> Result<(), RpcError> {
 async fn create(call: Call, NewToken { name, role, only }: NewToken) -> RpcResult {
     refuse_branch(&call)?;
     tokens::check_name(&name).map_err(RpcError::invalid_params)?;
-    if !call.node.has_anonymous_flag {
+    if call.node.settings.anonymous.is_none() {
         return Err(RpcError::server(
             "a token restricts nobody while clients can leave it out; restart every node with \
              `--anonymous ROLE`, which is none, read, send, or cheat to keep the chain open",

@@ -7,10 +7,12 @@ use crate::{
     context::{
         call::{Call, RpcResult, is_pending},
         execution::{at, call_gas},
-        failures::may_have_failure,
-        report::kept_failures::{FailedCall, FailureId},
-        traces::{find_transaction, run_traced, with_block},
         writers::{Start, Writers, version_at},
+    },
+    debugger::{
+        failures::may_have_failure,
+        kept_failures::{FailedCall, FailureId},
+        traces::{find_transaction, run_traced, with_block},
     },
     methods::{
         eth::call_defaults::complete_call,

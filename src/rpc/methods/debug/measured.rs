@@ -5,8 +5,8 @@ use crate::{
     context::{
         access::Access,
         call::{Call, RpcResult},
-        meter::{Measure, Occasion, Sum, with_gaps},
     },
+    debugger::meter::{Measure, Occasion, Sum, with_gaps},
     methods::table::{Method, methods},
     protocol::{
         error::RpcError,
@@ -93,7 +93,7 @@ async fn sum<T: Measure>(
         // The counts belong to all clients. They are no part of the chain, so `--no-cheats` allows this.
         call.check_access_for("`reset`", Access::Sign)?;
     }
-    let Some(meter) = call.node.meter() else {
+    let Some(meter) = call.node.debugger.meter() else {
         return Ok(None);
     };
     let scope = meter.scope(include.as_deref(), exclude.as_deref());
@@ -112,7 +112,7 @@ fn not_measured<T: Measure>() -> RpcError {
 }
 
 fn json(call: &Call, value: &impl Serialize) -> RpcResult {
-    Json::of(value, call.node.limits.response_bytes)
+    Json::of(value, call.node.limits().response_bytes)
 }
 
 /// Logs the warnings of a response that has no place for them.
@@ -135,7 +135,7 @@ async fn coverage_of(
     let Some((sum, scope)) = sum::<Coverage>(call, reset, [include, exclude]).await? else {
         return Ok(None);
     };
-    let contracts = Arc::clone(&call.node.contracts);
+    let contracts = Arc::clone(&call.node.debugger.contracts);
     call.run(move || {
         let project = contracts.listed_project();
         let (mut report, mut text) = (sum.report(&project, &scope), None);
@@ -156,7 +156,7 @@ async fn coverage_of(
 async fn gas_of(call: &Call, options: Option<GasOptions>) -> Result<Option<GasResponse>, RpcError> {
     let GasOptions { reset, exclude } = options.unwrap_or_default();
     let sum = sum::<GasUsage>(call, reset, [None, exclude]).await?;
-    let contracts = Arc::clone(&call.node.contracts);
+    let contracts = Arc::clone(&call.node.debugger.contracts);
     let respond = move |(sum, scope): (Sum<GasUsage>, Scope)| {
         let project = contracts.project();
         let (rows, gaps) = sum.rows(&project, &scope);

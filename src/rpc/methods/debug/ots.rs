@@ -7,8 +7,8 @@ use crate::{
     context::{
         call::{Call, RpcResult},
         old_states::{creations, transaction_of_nonce},
-        traces::{Tolerance, run_traced, trace_calls, with_calls},
     },
+    debugger::traces::{Tolerance, run_traced, trace_calls, with_calls},
     methods::table::{Method, methods},
     protocol::{
         block_size::{block_bytes, json_bytes},

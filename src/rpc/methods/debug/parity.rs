@@ -8,10 +8,9 @@ use crate::{
     context::{
         call::{Call, RpcResult},
         execution::{at, call_gas},
-        traces::{
-            Tolerance, find_block, find_transaction, run_traced, trace_mined, with_block,
-            with_calls,
-        },
+    },
+    debugger::traces::{
+        Tolerance, find_block, find_transaction, run_traced, trace_mined, with_block, with_calls,
     },
     methods::{
         eth::transactions::Signed,
@@ -238,7 +237,7 @@ fn plain(request: TransactionRequest) -> TracedCall {
 
 async fn call_many(call: Call, calls: Vec<CallAndTypes>, id: Option<BlockId>) -> RpcResult {
     call.node
-        .limits
+        .limits()
         .bundle_calls(call.group())
         .check(calls.len(), "calls")?;
     let calls = calls

@@ -2,10 +2,8 @@
 //! private, so it needs the same rights as the artifacts.
 
 use crate::{
-    context::{
-        call::{Call, RpcResult},
-        traces::{find_transaction, run_traced, with_block},
-    },
+    context::call::{Call, RpcResult},
+    debugger::traces::{find_transaction, run_traced, with_block},
     methods::{
         forked::with_facts,
         table::{Method, methods},

@@ -2,10 +2,10 @@
 //! they need the same rights as its artifacts.
 
 use crate::{
-    context::{
-        call::{Call, RpcResult},
+    context::call::{Call, RpcResult},
+    debugger::{
+        explanations::finish_due,
         failures::{Depth, of_call, of_transaction},
-        report::explanations::finish_due,
     },
     methods::{
         eth::call_defaults::complete_call,
@@ -116,9 +116,9 @@ async fn failed_calls(call: Call) -> RpcResult {
 
 /// Returns `{file, line, excerpt}` or `null` for each program counter in a code or init code.
 async fn source_lines(call: Call, code: Bytes, is_creation: bool, counters: Vec<u64>) -> RpcResult {
-    let limit = call.node.limits.source_positions(call.group());
+    let limit = call.node.limits().source_positions(call.group());
     limit.check(counters.len(), "instructions")?;
-    let contracts = Arc::clone(&call.node.contracts);
+    let contracts = Arc::clone(&call.node.debugger.contracts);
     let find = move || Ok(locate(&contracts.project(), &code, is_creation, &counters));
     Ok(format::solidity::locations(&call.run(find).await?))
 }

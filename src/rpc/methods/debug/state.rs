@@ -5,8 +5,8 @@ use crate::{
     context::{
         call::{Call, RpcResult, is_pending},
         execution::block_hash_in,
-        traces::{find_block, run_traced, whole_state_before, with_block},
     },
+    debugger::traces::{find_block, run_traced, whole_state_before, with_block},
     methods::table::{Method, methods},
     protocol::{
         error::{Cause, RpcError},
@@ -75,7 +75,7 @@ async fn storage_range_at(
     }
     let first = B256::right_padding_from(&first);
     let limit =
-        usize::try_from(limit.min(call.node.limits.storage_page_slots)).unwrap_or(usize::MAX);
+        usize::try_from(limit.min(call.node.limits().storage_page_slots)).unwrap_or(usize::MAX);
     run_traced(&call, None, move |view, limits, _| {
         let block = find_block(view, block)?;
         let before = whole_state_before(view, &block)?;

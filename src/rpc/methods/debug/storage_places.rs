@@ -2,10 +2,8 @@
 //! page also has artifacts that a user has dropped on it, and those of replaced implementations.
 
 use crate::{
-    context::{
-        call::{Call, RpcResult},
-        traces::run_traced,
-    },
+    context::call::{Call, RpcResult},
+    debugger::traces::run_traced,
     methods::table::{Method, methods},
     protocol::{
         error::RpcError,

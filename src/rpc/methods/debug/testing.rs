@@ -47,7 +47,7 @@ async fn build_block(
             ),
         ));
     }
-    let limit = call.node.limits.block_transactions(call.group());
+    let limit = call.node.limits().block_transactions(call.group());
     limit.check(raw.as_ref().map_or(0, Vec::len), "transactions")?;
     let view = call.view().await?;
     let chain = view.chain();

@@ -7,10 +7,10 @@ use crate::{
     context::{
         call::{Call, RpcResult, is_pending},
         execution::{self, with_context},
-        traces::{
-            Tolerance, find_block, find_transaction, has_state_before, on_state, run_traced,
-            with_block, with_calls,
-        },
+    },
+    debugger::traces::{
+        Tolerance, find_block, find_transaction, has_state_before, on_state, run_traced,
+        with_block, with_calls,
     },
     methods::{
         eth::call_defaults::complete_call,
@@ -135,7 +135,7 @@ async fn trace_block<B: Argument + Into<BlockId>>(
 }
 
 async fn trace_raw_block(call: Call, bytes: Bytes, config: Option<TraceConfig>) -> RpcResult {
-    let limit = call.node.limits.block_transactions(call.group());
+    let limit = call.node.limits().block_transactions(call.group());
     let config = config
         .unwrap_or_default()
         .in_form(call.node.conventions.struct_logs);

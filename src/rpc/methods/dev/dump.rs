@@ -3,10 +3,8 @@
 mod read;
 
 use crate::{
-    context::{
-        call::{Call, RpcResult},
-        traces::Deadline,
-    },
+    context::call::{Call, RpcResult},
+    debugger::traces::Deadline,
     methods::table::{Method, methods},
     protocol::{
         error::RpcError,

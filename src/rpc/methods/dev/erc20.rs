@@ -94,7 +94,7 @@ async fn slot_change(
     amount: Amount,
     what: &str,
 ) -> Result<Cheat, RpcError> {
-    let call_gas = call.node.limits.call_gas.of(call.group());
+    let call_gas = call.node.limits().call_gas.of(call.group());
     let find = move |view: &View| {
         let chain = view.chain();
         let header = &chain.head().header;

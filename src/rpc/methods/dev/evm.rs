@@ -120,7 +120,7 @@ async fn mine_detailed(call: Call, options: Option<MineOptions>) -> RpcResult {
         Some(outcome) => return Err(unexpected(&outcome)),
         None => return Ok(Json::data_list::<[u8; 0]>([])),
     };
-    let limit = call.node.limits.response_bytes;
+    let limit = call.node.limits().response_bytes;
     call.run_on_view(move |view| {
         let mut out = vec![b'['];
         for number in first..=last {

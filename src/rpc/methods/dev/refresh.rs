@@ -22,7 +22,7 @@ pub(super) async fn refresh(call: &Call, target: ForkTarget, is_dry: bool) -> Rp
             "`keepChanges` stays on the fork's URL; change that with `anvil_setRpcUrl` first",
         ));
     }
-    let report = call.writer()?.refresh(target.block, is_dry).await?;
+    let report = call.writer()?.refresh(target.block, is_dry, None).await?;
     if let Some([from, to]) = report.hardforks.filter(|_| !is_dry) {
         tracing::warn!(
             "the fork's rules have changed from {} to {}",

@@ -14,7 +14,7 @@ use crate::{
 };
 use alloy::{primitives::Bytes, rpc::types::TransactionRequest};
 use praline_chain::{
-    command::{Cheat, Extension, Intent, ReorgTransaction, Write},
+    command::{Cheat, Intent, ReorgTransaction, Write},
     transaction::SignedTransaction,
 };
 use praline_replica::{
@@ -203,7 +203,7 @@ async fn replace_chain(call: Call, mut options: ResetOptions) -> RpcResult {
     // viem's `reset()` always sends `forking`, even if it is empty.
     let names_nothing = target.url.is_none() && target.block.is_none();
     let may_stay_plain = names_nothing && call.chain().await?.fork().is_none();
-    match call.writer()?.fork(target).await {
+    match call.writer()?.fork(target, None).await {
         Err(WriteError::Rejected(rejection))
             if may_stay_plain && UpstreamError::NoUrl.has_caused(&rejection) =>
         {

@@ -166,7 +166,7 @@ async fn transaction_count<B: Argument + Into<BlockId>>(call: Call, block: B) ->
 async fn receipts(call: Call, block: BlockId) -> RpcResult {
     let context = Arc::clone(&call.context);
     show_whole(&call, block, move |record| {
-        let limit = context.node.limits.response_bytes;
+        let limit = context.node.limits().response_bytes;
         let _memory = reserve_response(format::receipts_bytes(&record.receipts), limit)?;
         let chain = context.backend.local();
         Ok(format::receipts(

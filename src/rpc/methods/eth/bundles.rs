@@ -6,6 +6,8 @@ use crate::{
     context::{
         call::{Call, RpcResult},
         execution::{at, with_context},
+    },
+    debugger::{
         failures::report_sequence,
         traces::{run_traced, with_block},
     },
@@ -48,7 +50,7 @@ async fn many(
     }
     let count: usize = bundles.iter().map(|bundle| bundle.calls.len()).sum();
     call.node
-        .limits
+        .limits()
         .bundle_calls(call.group())
         .check(count.max(bundles.len()), "calls")?;
     let (block, is_reported) = (place.block, call.explains_failures());
@@ -110,7 +112,7 @@ async fn bundle(call: Call, asked: BundleCall) -> RpcResult {
         return Err(RpcError::invalid_params("bundle missing blockNumber"));
     }
     call.node
-        .limits
+        .limits()
         .bundle_calls(call.group())
         .check(asked.transactions.len(), "calls")?;
     let (block, is_reported) = (BlockId::Number(asked.state_block), call.explains_failures());

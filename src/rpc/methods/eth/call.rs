@@ -5,13 +5,12 @@ use crate::{
     context::{
         call::{Call, RpcResult},
         execution::{at, call_gas},
+    },
+    debugger::{
         failures::{print_inside_success, report_call, report_items},
-        meter,
-        report::{
-            missing_code,
-            narration::{local_view, with_names},
-            printer::CAN_PRINT,
-        },
+        meter, missing_code,
+        narration::{local_view, with_names},
+        printer::CAN_PRINT,
     },
     methods::table::{FromParam, Method, Parameter, methods},
     protocol::{

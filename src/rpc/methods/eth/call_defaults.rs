@@ -41,7 +41,7 @@ pub(super) async fn raised_estimate_gas(call: &Call, id: BlockId) -> Result<Opti
     ]
     .map(|limit| chain.spec().gas_in_block(limit));
     let gas = if goes_beyond {
-        next.max(call.node.limits.call_gas.least)
+        next.max(call.node.limits().call_gas.least)
     } else {
         next
     };
@@ -63,7 +63,7 @@ pub(crate) async fn complete_call(
 ) -> Result<TracedCall, RpcError> {
     let (request, call_gas) = (
         &mut asked.request,
-        call.node.limits.call_gas.of(call.group()),
+        call.node.limits().call_gas.of(call.group()),
     );
     default_sender(call, request);
     if request.gas.is_none() && !call_gas.is_fixed {

@@ -63,7 +63,7 @@ async fn send_conditional(
     conditions: Option<Conditions>,
 ) -> RpcResult {
     let conditions = conditions.unwrap_or_default();
-    let limit = call.node.limits.condition_slots(call.group());
+    let limit = call.node.limits().condition_slots(call.group());
     limit.check(
         conditions.roots.len() + conditions.slots.len(),
         "slots in knownAccounts",

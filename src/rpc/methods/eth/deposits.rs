@@ -96,7 +96,7 @@ pub(super) async fn check(call: &Call) -> Result<(), RpcError> {
         return Err(TransactionError::TypeNotSupported(DEPOSIT_TYPE).into());
     }
     // A deposit mints ether without a signature, so it counts as a cheat.
-    if !call.node.policy.cheats {
+    if !call.node.settings.cheats {
         return Err(RpcError::unauthorized(
             "a deposit is a cheat, and this node runs with `--no-cheats`",
         ));

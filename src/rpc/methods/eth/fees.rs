@@ -52,10 +52,10 @@ async fn fee_history(
     percentiles: Option<Vec<f64>>,
 ) -> RpcResult {
     let percentiles = percentiles.unwrap_or_default();
-    let limit = call.node.limits.percentiles(call.group());
+    let limit = call.node.limits().percentiles(call.group());
     limit.check(percentiles.len(), "percentiles")?;
     check_percentiles(&percentiles)?;
-    let count = count.min(call.node.limits.fee_history_blocks);
+    let count = count.min(call.node.limits().fee_history_blocks);
     if count == 0 {
         return Ok(Json::object(|o| {
             o.quantity("oldestBlock", 0_u64);

@@ -38,7 +38,7 @@ pub(super) const METHODS: &[Method] = methods![
 pub(crate) async fn find(call: Call, mut criteria: FilterCriteria) -> RpcResult {
     criteria
         .filter
-        .check(call.node.limits.log_alternatives(call.group()))?;
+        .check(call.node.limits().log_alternatives(call.group()))?;
     let view = call.view().await?;
     if let FilterRange::Blocks { from, to } = &mut criteria.range
         && call.node.conventions.shortens_log_ranges
@@ -66,7 +66,7 @@ pub(crate) async fn find(call: Call, mut criteria: FilterCriteria) -> RpcResult 
 
 /// Finds logs in local blocks. Many or large blocks are searched in steps, on a blocking thread.
 async fn find_own(call: Call, view: View, criteria: FilterCriteria) -> RpcResult {
-    let max_bytes = call.node.limits.response_bytes;
+    let max_bytes = call.node.limits().response_bytes;
     let mut search = Search::new(view, criteria, max_bytes, &call.memory().responses)?;
     loop {
         let is_long = search.is_long();
@@ -114,7 +114,7 @@ async fn new_filter(call: Call, criteria: Option<FilterCriteria>) -> RpcResult {
     let criteria = criteria.unwrap_or_default();
     criteria
         .filter
-        .check(call.node.limits.log_alternatives(call.group()))?;
+        .check(call.node.limits().log_alternatives(call.group()))?;
     let FilterRange::Blocks {
         from: Some(from),
         to,

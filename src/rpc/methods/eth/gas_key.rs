@@ -3,7 +3,8 @@
 
 use super::deposits::Sent;
 use crate::{
-    context::{call::Call, failures::failure_of},
+    context::call::Call,
+    debugger::failures::failure_of,
     methods::table::{FromParam, Parameter},
     protocol::{
         error::{Cause, RpcError},

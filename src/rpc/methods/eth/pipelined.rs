@@ -5,9 +5,9 @@ use crate::{
     context::{
         call::Call,
         execution::{call_gas, with_context},
-        report::narration::local_view,
         turns::{Footprint, Leadership, Stage, Turn},
     },
+    debugger::narration::local_view,
     protocol::error::RpcError,
 };
 use alloy::{

@@ -5,8 +5,8 @@ use crate::{
     context::{
         call::{Call, RpcResult},
         execution::at,
-        failures,
     },
+    debugger::failures,
     methods::table::{Method, methods},
     protocol::{
         error::RpcError,
@@ -115,7 +115,7 @@ async fn sign_typed_data(call: Call, address: Address, TypedText(text): TypedTex
 fn reserve_for(call: &Call, request: &TransactionRequest) -> Result<MemoryReservation, RpcError> {
     let listed = request.access_list.as_ref().map_or(0, AccessList::size);
     let input = request.input.input().map_or(0, |input| input.len());
-    reserve_response(4 * (listed + input), call.node.limits.response_bytes)
+    reserve_response(4 * (listed + input), call.node.limits().response_bytes)
 }
 
 /// Completes a request as `eth_sendTransaction` would: nonce, gas and fees.
@@ -124,7 +124,7 @@ async fn complete(
     request: TransactionRequest,
 ) -> Result<(Arc<Chain>, Address, TypedTransaction), RpcError> {
     let mut request = with_blob_proofs(call, request).await?;
-    let call_gas = call.node.limits.call_gas.of(call.group());
+    let call_gas = call.node.limits().call_gas.of(call.group());
     let (rules, now_ms) = (call.rules.clone(), call.now_ms());
     // A signed transaction may be meant for a later time.
     let checks_value =

@@ -4,9 +4,8 @@ use crate::{
     context::{
         call::{Call, RpcResult},
         execution::block_hash_in,
-        failures::report_sequence,
-        traces::run_traced,
     },
+    debugger::{failures::report_sequence, traces::run_traced},
     methods::table::{Method, methods},
     protocol::{
         error,
@@ -25,7 +24,7 @@ pub(super) const METHODS: &[Method] = methods![
 ];
 
 async fn simulate_v1(call: Call, asked: Simulation, block: Option<BlockId>) -> RpcResult {
-    let call_gas = call.node.limits.call_gas.of(call.group());
+    let call_gas = call.node.limits().call_gas.of(call.group());
     let (block, is_reported) = (block.unwrap_or_default(), call.explains_failures());
     let (result, failures) = run_traced(&call, None, move |view, limits, _| {
         let (base, state) = view.block_and_base(block)?;

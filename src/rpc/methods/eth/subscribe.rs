@@ -47,7 +47,7 @@ async fn subscribe(call: Call, topic: String, options: Option<Anything>) -> RpcR
         }
     };
     if let Topic::Logs(filter) = &topic {
-        filter.check(call.node.limits.log_alternatives(call.group()))?;
+        filter.check(call.node.limits().log_alternatives(call.group()))?;
     }
     let reservation = call.filters.reserve(topic.bytes(), call.group())?;
     if call.branch.is_some() {
@@ -96,7 +96,7 @@ impl Argument for ReceiptsQuery {
 
 fn receipts(call: &Call, options: Option<Anything>) -> Result<Topic, RpcError> {
     let ReceiptsQuery(hashes) = read(call, options)?.unwrap_or_default();
-    let limit = call.node.limits.log_alternatives(call.group());
+    let limit = call.node.limits().log_alternatives(call.group());
     limit.check(hashes.len(), "transaction hashes")?;
     Ok(Topic::Receipts(hashes.into_iter().collect()))
 }

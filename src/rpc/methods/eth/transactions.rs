@@ -9,10 +9,9 @@ use super::{
 use crate::{
     context::{
         call::{Call, RpcResult, is_pending},
-        failures,
         old_states::transaction_of_nonce,
-        report::printing,
     },
+    debugger::{failures, printing},
     methods::table::{FromParam, Method, Parameter, methods},
     protocol::{
         error::RpcError,
@@ -204,7 +203,7 @@ pub(crate) async fn submit(call: &Call, mut write: Write) -> Result<B256, RpcErr
     let (call, write) = with_checks_of_its_type(call, write).await?;
     let call = &*call;
     waiting::until_nonce_is_next(call, &write).await?;
-    if let Some(meter) = call.node.meter() {
+    if let Some(meter) = call.node.debugger.meter() {
         meter.room().await;
     }
     let default_gas = call.backend.local().spec().dev.default_transaction_gas;
@@ -360,7 +359,7 @@ const SYNC_TIMEOUT_MS: u64 = 20_000;
 /// Waits for the receipt (EIP-7966). With automine it exists at once.
 async fn sync_receipt(call: &Call, hash: B256, timeout_ms: Option<u64>) -> RpcResult {
     let timeout_ms = timeout_ms.unwrap_or(SYNC_TIMEOUT_MS);
-    let timeout_ms = timeout_ms.min(call.node.limits.sync.as_secs() * 1_000);
+    let timeout_ms = timeout_ms.min(call.node.limits().sync.as_secs() * 1_000);
     let mut deadline = call.node.host.sleep(Duration::from_millis(timeout_ms));
     let mut blocks = new_blocks(call);
     loop {
@@ -420,7 +419,7 @@ async fn find_receipt(call: &Call, hash: B256) -> Result<Option<Json>, RpcError>
     let pricing = format::Pricing::of(view.chain().spec(), &block)
         .extended(call.node.conventions.extends_receipts);
     let record = block.receipts.get(index);
-    let limit = call.node.limits.response_bytes;
+    let limit = call.node.limits().response_bytes;
     let bytes = record.map_or(0, |record| {
         format::receipts_bytes(std::slice::from_ref(record))
     });

@@ -76,7 +76,7 @@ pub(super) async fn show(
     call: Call,
     write: impl FnOnce(&Chain) -> RpcResult + Send + 'static,
 ) -> RpcResult {
-    let (chain, limit) = (call.chain().await?, call.node.limits.response_bytes);
+    let (chain, limit) = (call.chain().await?, call.node.limits().response_bytes);
     let _memory = reserve_for(chain.pool().iter(), limit)?;
     call.run(move || write(&chain)).await
 }
@@ -98,7 +98,7 @@ async fn content_from(call: Call, sender: Address) -> RpcResult {
     let chain = call.chain().await?;
     let _memory = reserve_for(
         chain.pool().of_sender(sender),
-        call.node.limits.response_bytes,
+        call.node.limits().response_bytes,
     )?;
     call.run(move || content_of(&chain, sender)).await
 }

@@ -106,7 +106,7 @@ async fn within(
     filter: &LogFilter,
     (first, last): (u64, u64),
 ) -> Result<(Json, Option<Reservation>), RpcError> {
-    let limit = call.node.limits.fork_log_requests(call.group());
+    let limit = call.node.limits().fork_log_requests(call.group());
     let (mut found, mut counted) = (Json::raw("[]"), None);
     let mut size = PageSize::default();
     let (mut from, mut sent, mut widest) = (first, 0, 1);
@@ -143,7 +143,7 @@ async fn within(
             make_room(
                 &mut text,
                 logs.as_bytes().len(),
-                call.node.limits.response_bytes,
+                call.node.limits().response_bytes,
             )?;
             found = joined(Json::raw(text), logs);
             drop(counted.take());

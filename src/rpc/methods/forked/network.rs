@@ -21,7 +21,7 @@ pub(crate) async fn with_facts<T, F: Future<Output = Result<T, RpcError>>>(
     call: &Call,
     read: impl Fn(Call) -> F,
 ) -> Result<T, RpcError> {
-    let limit = call.node.limits.fork_facts(call.group());
+    let limit = call.node.limits().fork_facts(call.group());
     let (mut speculation, mut repeats, mut last) = (Speculation::new(limit.value), 0, Vec::new());
     let mut retry = None;
     let mut version = 0;

@@ -87,7 +87,7 @@ fn the_manual_lists_each_limit() {
 fn limits_of(keys: Value) -> Limits {
     let config: ServerConfig = serde_json::from_value(keys).unwrap();
     let listen = Listen::Address(([127, 0, 0, 1], 0).into());
-    config.serve_on(listen, []).limits
+    config.serve_on(listen, []).settings.limits
 }
 
 #[test]

@@ -73,8 +73,8 @@ pub(super) async fn admit(
     shared: &Shared,
 ) -> Admission {
     // The page at `/t/TOKEN` finds its scripts at `/t/page/…`.
-    let is_asset = shared.page && page::asset(request.uri().path()).is_some();
-    let is_in_path = token::is_in_path(request.uri().path(), shared.endpoint.as_deref());
+    let is_asset = shared.settings().page && page::asset(request.uri().path()).is_some();
+    let is_in_path = token::is_in_path(request.uri().path(), shared.settings().endpoint.as_deref());
     let secret = if is_asset {
         None
     } else {
@@ -153,7 +153,7 @@ fn admit_anonymous(
     let context = shared.main();
     let has_tokens = !context.backend.local().tokens().is_empty();
     // The start refuses both cases, but cannot see another member's token or a separate gateway.
-    if !context.node.has_anonymous_flag {
+    if context.node.settings.anonymous.is_none() {
         if has_tokens {
             return Err(Denied::TokensWithoutRole);
         }
@@ -162,7 +162,11 @@ fn admit_anonymous(
         }
     }
 
-    context.node.policy.role_of(caller).ok_or(Denied::Missing)?;
+    context
+        .node
+        .policy()
+        .role_of(caller)
+        .ok_or(Denied::Missing)?;
     if has_tokens && caller.quota.group.is_anonymous() {
         let place = Arc::clone(&shared.guests).try_acquire_owned();
         caller.guest = Some(Arc::new(place.or(Err(Denied::TooManyGuests))?));

@@ -65,7 +65,7 @@ pub(super) async fn respond(
 ) -> Result<Response<ResponseBody>, (StatusCode, String)> {
     // A page with a rebound name sends no `Origin` here.
     let is_named = shared.hosts.is_own(host(headers));
-    let policy = shared.main().node.policy;
+    let policy = shared.main().node.policy();
     // A page that could read the response is recognized by its `Origin` or its host name. An image request over plain
     // HTTP has neither. Its page cannot read the response, but would still start a backup, so it is recognized by
     // `User-Agent`, which it cannot change.
@@ -93,7 +93,7 @@ pub(super) async fn respond(
     let chain = context.backend.read().await;
     let chain = chain.map_err(|error| (StatusCode::SERVICE_UNAVAILABLE, error.to_string()))?;
     let archive = Arc::clone(context.backend.archive());
-    let limit = context.node.limits.send;
+    let limit = context.node.limits().send;
     let cluster = Some(context.backend.cluster_id().unwrap_or_default());
     let chains = context.backend.chains();
     let make = move || {

@@ -129,7 +129,7 @@ async fn genesis(call: &Call) -> Result<Json, BeaconError> {
 async fn blobs(call: &Call, id: &str, query: &str, is_ssz: bool) -> Result<Body, BeaconError> {
     let id = block_id(call, id)?;
     let wanted = versioned_hashes(query)?;
-    let limit = call.node.limits.response_bytes;
+    let limit = call.node.limits().response_bytes;
     let work = move |view: &View| {
         let blocks = blocks_named(view, id, wanted.as_deref())?;
         let Some(last) = blocks.last() else {

@@ -40,7 +40,7 @@ pub(super) async fn respond(
     shared: &Shared,
     link: &Link,
 ) -> Response<Parts> {
-    let (limits, memory) = (&endpoint.node().limits, shared.incoming(caller));
+    let (limits, memory) = (&endpoint.node().limits(), shared.incoming(caller));
     let key = request.headers().get(IDEMPOTENCY_KEY);
     let key = key.map(HeaderValue::as_bytes).filter(|key| !key.is_empty());
     // A token that this member cannot confirm gets status 503, too.
@@ -99,7 +99,7 @@ pub(super) async fn respond_to(
     if !link.slot.activate() {
         return crowded();
     }
-    let limits = &endpoint.node().limits;
+    let limits = &endpoint.node().limits();
     let response = match endpoint.admit(body).await {
         Ok(()) => {
             let reply = endpoint.dispatch(body, caller).await.unwrap_or_default();

@@ -24,6 +24,7 @@ use tokio::time::timeout;
 /// Returns the name in a path, and the path without it.
 fn split<'a>(path: &'a str, shared: &Shared) -> Option<(&'a str, String)> {
     let before = shared
+        .settings()
         .endpoint
         .as_deref()
         .unwrap_or_default()

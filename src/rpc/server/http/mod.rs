@@ -85,7 +85,7 @@ pub(super) async fn respond(
     if let Some(refusal) = admission::enter_from_gateway(request.headers_mut(), shared) {
         return Ok(refusal.map(Either::Left));
     }
-    typos::collapse_slashes(&mut request, shared.endpoint.as_deref());
+    typos::collapse_slashes(&mut request, shared.settings().endpoint.as_deref());
     let peers = shared.main().node.peers().filter(|_| link.front.is_none());
     // The member that serves a relayed request reads its token.
     let credentials = peers.map(|_| {
@@ -132,7 +132,7 @@ pub(super) async fn respond(
                 let opening = Opening {
                     from: peers.own(),
                     is_local: owner::is_trusted(&request, link, shared),
-                    front: shared.main().node.policy,
+                    front: shared.main().node.policy(),
                 };
                 *request.uri_mut() = uri;
                 request
@@ -201,7 +201,11 @@ fn is_path_of_backup(path: &str, client: Client, shared: &Shared) -> bool {
         if is_branch {
             return false;
         }
-        shared.endpoint.as_ref().is_none_or(|own| own == before)
+        shared
+            .settings()
+            .endpoint
+            .as_ref()
+            .is_none_or(|own| own == before)
             || (before.is_empty()
                 && client == Client::Local
                 && !shared.rpc_path().starts_with(SECRET_PATH))
@@ -216,7 +220,7 @@ impl From<RouteError> for Response<Parts> {
 }
 
 fn opens_websocket(request: &Request<Incoming>, shared: &Shared) -> bool {
-    shared.websockets && websocket::is_upgrade(request)
+    shared.settings().websockets && websocket::is_upgrade(request)
 }
 
 /// Returns the response to a command for prool's pool, which may have no body.
@@ -252,7 +256,7 @@ async fn route(
         return page::respond(file, request.headers());
     }
     let is_get = matches!(*request.method(), Method::GET | Method::HEAD);
-    let is_health = path == HEALTH || (shared.numbered_branches && path == pool::HEALTH);
+    let is_health = path == HEALTH || (shared.settings().numbered_branches && path == pool::HEALTH);
     if is_get && is_health && !websocket::is_upgrade(&request) {
         return health(&request, &caller, shared, link);
     }
@@ -355,5 +359,5 @@ async fn serve_beacon(
     let context = endpoint.context();
     let (call, _cancel) = Call::new(context, "", caller);
     let (status, (kind, body)) = beacon::respond(request.uri(), request.headers(), &call).await;
-    response::reserved(status, (kind, body), &context.node.limits, caller)
+    response::reserved(status, (kind, body), context.node.limits(), caller)
 }

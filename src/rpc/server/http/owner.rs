@@ -51,7 +51,7 @@ impl Owner {
 /// proxy or a web page.
 pub(super) fn is_trusted<B>(request: &Request<B>, link: &Link, shared: &Shared) -> bool {
     // The member that relays a request has already decided this, by its own secret.
-    if !link.is_local || link.front.is_some() || !shared.main().node.policy.is_restricted() {
+    if !link.is_local || link.front.is_some() || !shared.main().node.policy().is_restricted() {
         return link.is_local;
     }
 

@@ -75,7 +75,7 @@ pub(super) fn find(
     shared: &Shared,
 ) -> Option<&'static File> {
     let is_head = *request.method() == Method::HEAD;
-    if !shared.page
+    if !shared.settings().page
         || !(is_head || *request.method() == Method::GET)
         || websocket::is_upgrade(request)
     {

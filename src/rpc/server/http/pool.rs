@@ -124,7 +124,7 @@ pub(super) async fn lease(
     let token = hex::encode(token);
     let name = name_of(&token);
     // A test that crashes never releases its lease.
-    let ttl = Some(main.node.limits.branch_idle).filter(|ttl| !ttl.is_zero());
+    let ttl = Some(main.node.limits().branch_idle).filter(|ttl| !ttl.is_zero());
     create(main, branches, &name, ttl).await?;
     let mut body = descriptor(&main.url_of(&format!("{}{name}", branches::PREFIX)));
     body["token"] = token.into();

@@ -40,7 +40,7 @@ pub(super) enum Target<'a> {
 impl<'a> Target<'a> {
     /// Parses a path. Branch paths are relative to the configured endpoint path.
     pub(crate) fn of(path: &'a str, shared: &Shared) -> Self {
-        let endpoint = shared.endpoint.as_deref();
+        let endpoint = shared.settings().endpoint.as_deref();
         let before = endpoint.unwrap_or_default().trim_end_matches('/');
         let Some(rest) = path.strip_prefix(before) else {
             return Self::Unknown;
@@ -52,10 +52,12 @@ impl<'a> Target<'a> {
         if let Some(name) = rest.strip_prefix(chaos::PREFIX) {
             return Self::Chaos(name);
         }
-        match pool::instance_of(rest).filter(|_| shared.numbered_branches) {
+        match pool::instance_of(rest).filter(|_| shared.settings().numbered_branches) {
             Some((name, "")) => Self::Instance(name),
             Some((name, command)) => Self::Command(name, command),
-            None if shared.numbered_branches && pool::is_of_lease(rest) => Self::Lease(rest),
+            None if shared.settings().numbered_branches && pool::is_of_lease(rest) => {
+                Self::Lease(rest)
+            }
             // A client has appended an empty name.
             None if [branches::PREFIX, chaos::PREFIX]
                 .iter()

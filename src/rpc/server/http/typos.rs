@@ -29,6 +29,7 @@ pub(super) fn collapse_slashes<B>(request: &mut Request<B>, endpoint: Option<&st
 /// Refuses a path that names nothing, if it was probably meant to.
 pub(super) fn check(path: &str, shared: &Shared) -> Result<(), RouteError> {
     let endpoint = shared
+        .settings()
         .endpoint
         .as_deref()
         .unwrap_or_default()

@@ -140,7 +140,7 @@ async fn exchange<T: Transport>(
     ended: impl Future<Output = End>,
 ) -> Option<(T, End)> {
     let context = endpoint.context();
-    let limits = &context.node.limits;
+    let limits = context.node.limits();
     let host = Arc::clone(&context.node.host);
     let session = Arc::new(Session::new(limits.subscriptions_per_connection, host));
     let caller = &caller.with_session(&session);

@@ -113,11 +113,11 @@ async fn serve(
     let context = shared.main();
     // The file's permissions exclude other users.
     let caller = Caller {
-        threads: threads_of_connection(&context.node.limits),
+        threads: threads_of_connection(context.node.limits()),
         ..Caller::local(context)
     };
     let values = Values::new(
-        context.node.limits.request_bytes,
+        context.node.limits().request_bytes,
         shared.incoming(&caller).message(),
     );
     let mut stop = shared.stop.clone();

@@ -69,7 +69,7 @@ impl Movable {
         caller: &Caller,
     ) -> Option<(Reply, Served)> {
         let (text, call) = wire::split::<u64>(message)?;
-        let stage = first_stage(&text, &endpoint.node().limits);
+        let stage = first_stage(&text, endpoint.node().limits());
         let turn = self.turns.take(call, stage).await;
 
         let key = [&self.key[..], &call.to_be_bytes()].concat();
@@ -144,7 +144,7 @@ pub(super) async fn resume(
     session: &Session,
 ) -> Result<Feed, End> {
     let node = endpoint.node();
-    let first = timeout(node.limits.send, transport.receive()).await;
+    let first = timeout(node.limits().send, transport.receive()).await;
     let (list, _memory) = first.or(Err(End::Gone))??.ok_or(End::Gone)?;
     let subscriptions: Vec<Resumed> = serde_json::from_slice(&list).or(Err(End::Gone))?;
 
@@ -160,7 +160,7 @@ pub(super) async fn resume(
             resumed.params
         );
         endpoint.dispatch(call.as_bytes(), &quiet_caller).await;
-        if resumed.id.len() > node.limits.id_bytes
+        if resumed.id.len() > node.limits().id_bytes
             || !session.resume(index, resumed.id, resumed.was_notified)
         {
             return Err(End::NotResumed);

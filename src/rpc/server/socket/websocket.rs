@@ -159,7 +159,7 @@ async fn serve(
     let mut socket = Socket::new(
         upgraded,
         shared.incoming(&caller),
-        &node.limits,
+        node.limits(),
         caller.quota.group,
     )
     .await;

@@ -22,7 +22,7 @@ async fn changes(servers: &Servers, path: &str, filter: &Value) -> Option<usize>
 
 #[tokio::test]
 async fn filters_get_more_blocks_than_a_channel_holds() {
-    let servers = Servers::of_chain(&spec(Hardfork::Paris)).await;
+    let servers = Servers::of_chain(&spec(Hardfork::Paris), None).await;
     create(&servers, json!({"name": "a"})).await;
     let new = listed(&servers, "bytes").await;
     let filter = call(&servers, A, "eth_newBlockFilter", json!([])).await;
@@ -33,7 +33,8 @@ async fn filters_get_more_blocks_than_a_channel_holds() {
 
 #[tokio::test]
 async fn the_oldest_event_of_the_node_makes_room() {
-    let servers = Servers::configured(|config, _| config.limits.filter_bytes = 20 * 128).await;
+    let servers =
+        Servers::configured(|config, _| config.settings.limits.filter_bytes = 20 * 128).await;
     create(&servers, json!({"name": "a"})).await;
     let unread = call(&servers, A, "eth_newBlockFilter", json!([])).await;
     let read = call(&servers, "/", "eth_newBlockFilter", json!([])).await;
@@ -47,7 +48,8 @@ async fn the_oldest_event_of_the_node_makes_room() {
 
 #[tokio::test]
 async fn a_large_count_is_a_range_and_the_largest_branch_is_refused_alone() {
-    let servers = Servers::configured(|config, _| config.limits.branch_bytes = 256 << 10).await;
+    let servers =
+        Servers::configured(|config, _| config.settings.limits.branch_bytes = 256 << 10).await;
     create(&servers, json!({"name": "a"})).await;
     call(&servers, A, "hardhat_mine", json!([1_000_000])).await;
     assert_eq!(number(&head(&servers, A).await), 1_000_000);

@@ -132,7 +132,7 @@ async fn a_reorg_keeps_the_transactions_and_stops_at_the_finalized_block() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn only_reorgs_need_the_right_to_cheat() {
-    let servers = Servers::configured(|config, node| config.cheats = node != 1).await;
+    let servers = Servers::configured(|config, node| config.settings.cheats = node != 1).await;
     servers
         .call(2, "chaos_setFinality", json!([{"slotsInAnEpoch": 2}]))
         .await;

@@ -1,6 +1,6 @@
 //! A fork of a slow network, in virtual time. Each slot of the network holds the hash of its key.
 
-use crate::{EmbeddedConfig, EmbeddedRpc, Host};
+use crate::{EmbeddedRpc, Host, RpcSettings};
 use alloy::{
     consensus::Header,
     primitives::{Address, B256, Bytes, U256, keccak256},
@@ -15,7 +15,7 @@ use praline_chain::{
     testing::{NOW_MS, spec},
 };
 use praline_replica::{
-    Replica,
+    MemberParts, MemberSettings, Replica,
     api::Backend as _,
     branch::BranchMemory,
     environment::Environment,
@@ -199,16 +199,20 @@ impl World {
             .iter()
             .map(|account| account.address)
             .collect();
-        let cluster = TestCluster::with_environments(&spec, 5_000, |_, _| {}, |id| time(id));
-
         let network = Arc::new(Network {
             code: code.parse().unwrap(),
             ..Network::default()
         });
-        for id in 1..=3 {
-            cluster.node(id).set_upstream(network.clone());
-        }
-        cluster.node(1).fork(ForkTarget::default()).await.unwrap();
+        let connect = |settings: &mut MemberSettings, parts: &mut MemberParts| {
+            parts.environment = time(settings.id);
+            parts.upstream = Some(network.clone());
+        };
+        let cluster = TestCluster::configured(&spec, 5_000, |_, _| {}, connect);
+        cluster
+            .node(1)
+            .fork(ForkTarget::default(), None)
+            .await
+            .unwrap();
 
         let backends: [Replica; 3] = match place {
             Place::OneNode => [1; 3].map(|id| cluster.node(id).clone()),
@@ -228,10 +232,8 @@ impl World {
                 Arc::new(backend),
                 broadcast::channel(1).0,
                 host.clone(),
-                EmbeddedConfig {
-                    cheats: true,
-                    faults: None,
-                },
+                RpcSettings::default(),
+                None,
             )
         });
         Self {

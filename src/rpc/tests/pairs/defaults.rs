@@ -1,21 +1,14 @@
 //! Applies the config defaults of a persona, as `--like` does.
 
-use crate::{ErrorProfile, Limits, Persona, protocol::error::Failures};
+use crate::{Persona, RpcSettings, protocol::error::Failures};
 use praline_chain::{
     spec::{ChainSpec, Hardfork},
     testing::spec,
 };
 use std::{collections::BTreeMap, sync::Arc};
 
-#[derive(Default)]
-pub(super) struct Server {
-    pub(super) errors: ErrorProfile,
-    pub(super) failures: Failures,
-    pub(super) limits: Limits,
-}
-
-pub(super) fn defaults_of(persona: Option<&str>) -> (Arc<ChainSpec>, Server) {
-    let mut server = Server::default();
+pub(super) fn defaults_of(persona: Option<&str>) -> (Arc<ChainSpec>, RpcSettings) {
+    let mut server = RpcSettings::default();
     let Some(persona) = persona.map(|name| Persona::named(name).unwrap()) else {
         return (spec(Hardfork::LATEST), server);
     };

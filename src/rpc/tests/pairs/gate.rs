@@ -7,14 +7,13 @@ use praline_chain::{
     archive::Archive,
     command::{Command, Outcome},
     facts::{Certainty, FactKey},
+    refresh::RefreshReport,
 };
 use praline_replica::{
     Replica,
-    api::{Backend, ClusterStatus, MemberChange, MembershipError, ReadError, WriteError},
-    failure_watch::FailureWatch,
+    api::{Backend, ClusterStatus, ReadError, WriteError},
     upstream::ForkTarget,
 };
-use praline_types::MemberId;
 use praline_types::RequestId;
 use std::sync::Arc;
 
@@ -102,10 +101,6 @@ impl Backend for GatedBackend {
         self.between_gates(self.replica.read())
     }
 
-    fn watch_failures(&self) -> Option<Arc<FailureWatch>> {
-        self.replica.watch_failures()
-    }
-
     fn fetch_facts(
         &self,
         keys: Vec<FactKey>,
@@ -114,8 +109,25 @@ impl Backend for GatedBackend {
         self.between_gates(self.replica.fetch_facts(keys, certainty))
     }
 
-    fn fork(&self, target: ForkTarget) -> BoxFuture<'_, Result<(), WriteError>> {
-        self.between_gates(self.replica.fork(target))
+    fn fork(
+        &self,
+        target: ForkTarget,
+        _: Option<RequestId>,
+    ) -> BoxFuture<'_, Result<(), WriteError>> {
+        self.between_gates(self.replica.fork(target, None))
+    }
+
+    fn refresh(
+        &self,
+        block: Option<String>,
+        is_dry: bool,
+        _: Option<RequestId>,
+    ) -> BoxFuture<'_, Result<RefreshReport, WriteError>> {
+        self.between_gates(self.replica.refresh(block, is_dry, None))
+    }
+
+    fn member(&self) -> Option<&Replica> {
+        Some(&self.replica)
     }
 
     fn local(&self) -> Arc<Chain> {
@@ -128,13 +140,6 @@ impl Backend for GatedBackend {
 
     fn status(&self) -> ClusterStatus {
         self.replica.status()
-    }
-
-    fn change_members(
-        &self,
-        change: MemberChange,
-    ) -> BoxFuture<'_, Result<MemberId, MembershipError>> {
-        self.replica.change_members(change)
     }
 
     fn now_ms(&self) -> u64 {

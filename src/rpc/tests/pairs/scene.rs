@@ -1,14 +1,10 @@
 //! Prepares a chain, and runs a pair of calls on a fresh branch of it.
 
-use super::{
-    defaults::{Server, defaults_of},
-    gate::GatedBackend,
-};
+use super::{defaults::defaults_of, gate::GatedBackend};
 use crate::{
-    Host, Like,
-    context::{
-        Context, attempt::Attempt, caller::Caller, node::Node, report::printer::ExecutionPrinter,
-    },
+    Anonymous, Host, Like, RpcSettings,
+    context::{Context, attempt::Attempt, caller::Caller, node::Node},
+    debugger::printer::ExecutionPrinter,
     endpoint::{registry, urls::Urls},
     tests::{EMPTY_ACCOUNT, predictions::upstream::Network},
 };
@@ -21,11 +17,11 @@ use praline_chain::{
     spec::{ChainSpec, GenesisAccount, Hardfork},
 };
 use praline_replica::{
-    Replica,
+    MemberParts, MemberSettings, Replica,
     api::Backend,
     branch::{BranchMemory, BranchPoint},
     testing::TestCluster,
-    upstream::ForkTarget,
+    upstream::{ForkTarget, Upstream},
 };
 use praline_types::RequestId;
 use serde_json::{Value, json};
@@ -67,7 +63,7 @@ pub(super) struct Ending {
 /// A chain with a token, mocks, a snapshot and a mined payment.
 pub(super) struct Scene {
     like: Option<Like>,
-    server: Server,
+    server: RpcSettings,
     point: BranchPoint,
     /// The values of the placeholders in samples.
     values: Vec<(&'static str, Value)>,
@@ -78,12 +74,8 @@ impl Scene {
     pub(super) async fn new(persona: Option<&str>, setup: Setup) -> Self {
         let like = serde_json::from_value(json!(persona)).unwrap();
         let (spec, server) = defaults_of(persona);
-        let (payer, cluster) = (spec.accounts[0].address, TestCluster::new(&spec, 60_000));
-        // The node would take its stopped clock for a wrong one, and follow the other members.
-        cluster.disconnect(true);
-        if setup == Setup::Fork {
-            fork_a_network_with_the_token(cluster.node(1), &spec).await;
-        }
+        let payer = spec.accounts[0].address;
+        let cluster = start_cluster(&spec, setup).await;
         let urls = serve(like, &server, Arc::new(cluster.node(1).clone()));
         let call = async |method: &str, params: Value| {
             let mut response =
@@ -236,15 +228,26 @@ impl Scene {
     }
 }
 
-async fn fork_a_network_with_the_token(node: &Replica, spec: &ChainSpec) {
-    let mut network = spec.clone();
+/// Starts a cluster. As a fork, it finds the token on its network.
+async fn start_cluster(spec: &Arc<ChainSpec>, setup: Setup) -> TestCluster {
+    let mut network = ChainSpec::clone(spec);
     let token = GenesisAccount {
         code: TOKEN_CODE.parse().unwrap(),
         ..GenesisAccount::default()
     };
     network.genesis.alloc.insert(TOKEN.parse().unwrap(), token);
-    node.set_upstream(Arc::new(Network(Chain::genesis(Arc::new(network)).0)));
-    node.fork(ForkTarget::default()).await.unwrap();
+    let network: Arc<dyn Upstream> = Arc::new(Network(Chain::genesis(Arc::new(network)).0));
+    let connect = |settings: &mut MemberSettings, parts: &mut MemberParts| {
+        parts.upstream = (setup == Setup::Fork && settings.id == 1).then(|| Arc::clone(&network));
+    };
+    let cluster = TestCluster::configured(spec, 60_000, |_, _| {}, connect);
+    // The node would take its stopped clock for a wrong one, and follow the other members.
+    cluster.disconnect(true);
+    if setup == Setup::Fork {
+        let forked = cluster.node(1).fork(ForkTarget::default(), None);
+        forked.await.unwrap();
+    }
+    cluster
 }
 
 /// Returns the parameters of a payment from the first account, with the fees that the hardfork has.
@@ -264,11 +267,13 @@ fn request(method: &str, params: &str) -> Request {
     format!(r#"{{"jsonrpc":"2.0","id":1,"method":"{method}","params":{params}}}"#)
 }
 
-fn serve(like: Option<Like>, server: &Server, backend: Arc<dyn Backend>) -> Arc<Urls> {
-    let node = Node::new(server.limits.clone(), Arc::new(RepeatableHost));
-    let mut node = node.imitating(like, server.errors, backend.local().habits());
-    node.failures = server.failures;
-    node.has_anonymous_flag = true;
+fn serve(like: Option<Like>, server: &RpcSettings, backend: Arc<dyn Backend>) -> Arc<Urls> {
+    let settings = RpcSettings {
+        like,
+        anonymous: Some(Anonymous::Cheat),
+        ..server.clone()
+    };
+    let node = Node::new(settings, Arc::new(RepeatableHost));
     let events = broadcast::channel(1).0;
     Urls::new(node, |node| {
         Context::new(node, backend, events.into(), ExecutionPrinter::default())

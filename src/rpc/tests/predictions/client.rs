@@ -3,7 +3,7 @@
 use crate::testing::Servers;
 use alloy::primitives::U256;
 use praline_chain::{Chain, spec::ChainSpec};
-use praline_replica::api::Backend as _;
+use praline_replica::{api::Backend as _, upstream::Upstream};
 use serde_json::{Value, json};
 use std::sync::Arc;
 
@@ -14,7 +14,12 @@ pub(super) struct Client {
 
 impl Client {
     pub(super) async fn start(spec: ChainSpec) -> Self {
-        let servers = Servers::of_chain(&Arc::new(spec)).await;
+        Self::connected(spec, None).await
+    }
+
+    /// Starts a chain that can fork a network.
+    pub(super) async fn connected(spec: ChainSpec, upstream: Option<Arc<dyn Upstream>>) -> Self {
+        let servers = Servers::of_chain(&Arc::new(spec), upstream).await;
         Self { servers, path: "/" }
     }
 

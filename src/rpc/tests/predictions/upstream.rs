@@ -6,6 +6,7 @@ use futures::future::{BoxFuture, FutureExt as _, ready};
 use praline_chain::{
     Chain, ForkBase, ForkPoint,
     facts::{FactKey, Facts},
+    l2::FamilyName,
     spec::{GenesisAccount, Hardfork},
     state::StateRead as _,
     testing::spec,
@@ -33,10 +34,11 @@ pub(super) async fn fork(hardfork: Hardfork) -> Client {
         };
         network.genesis.alloc.insert(address, account);
     }
-    let client = super::ethereum(Hardfork::LATEST).await;
+    let network = Arc::new(Network(Chain::genesis(Arc::new(network)).0));
+    let own = super::spec_of(Hardfork::LATEST, FamilyName::Ethereum);
+    let client = Client::connected(own, Some(network)).await;
     let node = client.servers.cluster.node(1);
-    node.set_upstream(Arc::new(Network(Chain::genesis(Arc::new(network)).0)));
-    node.fork(ForkTarget::default()).await.unwrap();
+    node.fork(ForkTarget::default(), None).await.unwrap();
     client
 }
 

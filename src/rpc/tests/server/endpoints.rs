@@ -63,8 +63,8 @@ async fn a_rebound_name_is_refused() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_path_of_its_own_is_the_only_one_and_websockets_can_be_off() {
     let servers = Servers::configured(|config, _| {
-        config.endpoint = Some("/rpc".to_owned());
-        config.websockets = false;
+        config.settings.endpoint = Some("/rpc".to_owned());
+        config.settings.websockets = false;
     })
     .await;
     assert_eq!(servers.http(1, &post("x", "/rpc")).await.0, 200);
@@ -80,7 +80,8 @@ async fn a_path_of_its_own_is_the_only_one_and_websockets_can_be_off() {
 #[tokio::test(flavor = "multi_thread")]
 async fn paths_beside_the_configured_one_take_no_calls() {
     let servers =
-        Servers::configured(|config, _| config.endpoint = Some("/secret".to_owned())).await;
+        Servers::configured(|config, _| config.settings.endpoint = Some("/secret".to_owned()))
+            .await;
     let get = |method: &str, path: &str| {
         format!(
             "{method} {path} HTTP/1.1\r\nhost: x\r\nconnection: close\r\naccept: text/html\r\n\r\n"
@@ -109,7 +110,8 @@ async fn paths_beside_the_configured_one_take_no_calls() {
 #[tokio::test(flavor = "multi_thread")]
 async fn other_machines_get_a_backup_only_behind_the_configured_path() {
     let servers =
-        Servers::configured(|config, _| config.endpoint = Some("/secret".to_owned())).await;
+        Servers::configured(|config, _| config.settings.endpoint = Some("/secret".to_owned()))
+            .await;
     for (path, header, wanted) in [
         ("/backup", "", 200),
         ("/backup", "x-forwarded-for: 192.0.2.1\r\n", 404),
@@ -195,7 +197,7 @@ async fn tcp_clients_cannot_take_the_permits_of_ipc() {
     let dir = praline_test_features::socket_dir().unwrap();
     let path = dir.path().join("one.ipc");
     let servers = Servers::configured(|config, node| {
-        config.limits = Limits {
+        config.settings.limits = Limits {
             connections: 2,
             ..endless_gas()
         };
@@ -225,7 +227,7 @@ async fn other_machines_leave_the_extra_calls_of_local_programs() {
     let dir = praline_test_features::socket_dir().unwrap();
     let path = dir.path().join("one.ipc");
     let configure = |config: &mut RpcConfig, node: usize| {
-        config.limits = Limits {
+        config.settings.limits = Limits {
             extra_calls: 1,
             ..endless_gas()
         };
@@ -249,7 +251,7 @@ async fn a_message_beyond_the_limit_ends_the_connection_alone() {
     let dir = praline_test_features::socket_dir().unwrap();
     let path = dir.path().join("one.ipc");
     let servers = Servers::configured(|config, node| {
-        config.limits = Limits {
+        config.settings.limits = Limits {
             request_bytes: 1000,
             ..Limits::default()
         };

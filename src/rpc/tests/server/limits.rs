@@ -117,7 +117,7 @@ async fn a_batch_of_heavy_calls_does_not_delay_others() {
 /// Starts servers as `--allow-origin '*'` does.
 async fn open_to_any_page(limits: Limits) -> Servers {
     Servers::configured(|config, _| {
-        config.limits = limits.clone();
+        config.settings.limits = limits.clone();
         config.origins = Origins::Any;
     })
     .await
@@ -287,7 +287,8 @@ async fn a_connection_is_idle_after_a_failed_upgrade() {
 async fn websockets_of_other_machines_evict_only_each_other() {
     static IS_LOCAL: AtomicBool = AtomicBool::new(true);
     let is_first = |_, _| IS_LOCAL.swap(false, Ordering::SeqCst);
-    let servers = Servers::for_clients(is_first, |config, _| config.limits.connections = 4).await;
+    let servers =
+        Servers::for_clients(is_first, |config, _| config.settings.limits.connections = 4).await;
     let mut sockets = Vec::new();
     for _ in 0..8 {
         let mut socket = servers.websocket(1).await;

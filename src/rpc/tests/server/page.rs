@@ -120,8 +120,8 @@ async fn the_page_is_guarded_as_the_rpc_is_and_can_be_taken_away() {
             accepts_others: false,
         };
         config.origins = Origins::None;
-        config.page = node != 2;
-        config.endpoint = (node == 3).then(|| "/rpc".to_owned());
+        config.settings.page = node != 2;
+        config.settings.endpoint = (node == 3).then(|| "/rpc".to_owned());
     })
     .await;
     let dir = dir(&servers).await;
@@ -144,7 +144,7 @@ async fn the_page_is_guarded_as_the_rpc_is_and_can_be_taken_away() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_links_of_the_page_lead_to_its_files_from_each_kind_of_url() {
-    let servers = Servers::configured(|config, _| config.numbered_branches = true).await;
+    let servers = Servers::configured(|config, _| config.settings.numbered_branches = true).await;
     let dir = dir(&servers).await;
     let name = json!([{"name": "page"}]);
     servers.call(1, "branch_create", name.clone()).await;
@@ -165,8 +165,8 @@ async fn the_links_of_the_page_lead_to_its_files_from_each_kind_of_url() {
 #[tokio::test(flavor = "multi_thread")]
 async fn tools_that_wait_find_a_server_without_the_page() {
     let servers = Servers::configured(|config, node| {
-        config.page = false;
-        config.endpoint = (node == 2).then(|| "/rpc".to_owned());
+        config.settings.page = false;
+        config.settings.endpoint = (node == 2).then(|| "/rpc".to_owned());
     })
     .await;
     for (node, path, status) in [(1, "/", 200), (2, "/rpc", 200), (2, "/", 404)] {

@@ -53,7 +53,7 @@ async fn pages_and_sizes_have_the_limits_of_the_config() {
     };
     let origins = Origins::Only(vec!["http://good".to_owned()]);
     let servers = Servers::configured(|config, _| {
-        config.limits = limits.clone();
+        config.settings.limits = limits.clone();
         config.origins = origins.clone();
     })
     .await;

@@ -310,7 +310,8 @@ async fn a_message_that_is_too_large_ends_the_connection() {
 async fn a_local_program_need_not_answer_pings() {
     use tokio::io::AsyncReadExt as _;
     let servers =
-        Servers::configured(|config, _| config.limits.ping = Duration::from_millis(20)).await;
+        Servers::configured(|config, _| config.settings.limits.ping = Duration::from_millis(20))
+            .await;
     let mut socket = Socket::open(&servers, 1).await;
     assert_eq!(socket.call("eth_blockNumber", json!([])).await, "0x0");
     // These reads bypass the codec, which would answer.
@@ -324,7 +325,8 @@ async fn a_local_program_need_not_answer_pings() {
 #[tokio::test]
 async fn an_event_precedes_every_read_that_has_seen_its_block() {
     const BLOCKS: u64 = 100;
-    let servers = Servers::configured(|config, _| config.like = Some(crate::Like::Ganache)).await;
+    let servers =
+        Servers::configured(|config, _| config.settings.like = Some(crate::Like::Ganache)).await;
     let mut socket = Socket::open(&servers, 2).await;
     socket.call("eth_subscribe", json!(["newHeads"])).await;
     let mining = async {

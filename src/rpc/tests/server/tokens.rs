@@ -14,7 +14,7 @@ pub(super) const PROXY: &str = "x-forwarded-for: 203.0.113.7\r\n";
 const CALL: &str = r#"{"jsonrpc":"2.0","id":1,"method":"eth_chainId"}"#;
 
 async fn closed() -> Servers {
-    Servers::configured(|config, _| config.anonymous = Some(Anonymous::None)).await
+    Servers::configured(|config, _| config.settings.anonymous = Some(Anonymous::None)).await
 }
 
 /// Creates a token whose name is its role.

@@ -89,9 +89,9 @@ fn elsewhere(_: SocketAddr, _: Option<SocketAddr>) -> bool {
 async fn start(column: Column, cheats: bool) -> (Servers, String) {
     let is_local = if column.is_local { here } else { elsewhere };
     let servers = Servers::for_clients(is_local, |config, _| {
-        config.cheats = cheats;
-        config.remote_admin = column.remote_admin;
-        config.anonymous = Some(column.anonymous);
+        config.settings.cheats = cheats;
+        config.settings.remote_admin = column.remote_admin;
+        config.settings.anonymous = Some(column.anonymous);
     })
     .await;
     let mut headers = column.headers.to_owned();

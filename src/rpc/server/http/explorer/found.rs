@@ -1,7 +1,8 @@
 //! Finds the known contract at an address, and derives what explorers say about its compilation.
 
 use crate::{
-    context::{call::Call, contracts::creations::Creation, execution::at},
+    context::{call::Call, execution::at},
+    debugger::contracts::creations::Creation,
     methods::forked::with_facts,
     protocol::error::RpcError,
 };
@@ -63,8 +64,8 @@ pub(super) async fn describe<T: Send + 'static>(
     write: impl FnOnce(&Place) -> T + Send + 'static,
 ) -> Result<T, RpcError> {
     let read = |call: Call| async move {
-        let (lookup, contracts) = (call.lookup(), Arc::clone(&call.node.contracts));
-        let call_gas = call.node.limits.call_gas.of(call.group());
+        let (lookup, contracts) = (call.lookup(), Arc::clone(&call.node.debugger.contracts));
+        let call_gas = call.node.limits().call_gas.of(call.group());
         let read = call.run_on_view(move |view| {
             let (project, code) = (
                 lookup.project(view),

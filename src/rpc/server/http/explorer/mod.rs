@@ -118,7 +118,7 @@ async fn serve(
     link: &Link,
 ) -> Response<Parts> {
     let (head, body) = request.into_parts();
-    let limits = &endpoint.node().limits;
+    let limits = &endpoint.node().limits();
     let (body, _room) = match read_body(body, shared.incoming(caller), limits).await {
         Ok(whole) => whole,
         Err(response) => return response,

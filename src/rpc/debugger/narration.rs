@@ -3,16 +3,19 @@
 //! *Invariant.* A report waits for no quorum, and fetches no facts on a fork, so the chain is the same with and without
 //! output.
 
-use super::{missing_code, request_log::RequestLog};
+use super::missing_code;
 use crate::{
     context::{
         Context,
         call::{CHAIN_PREFIX, Call},
-        contracts::Lookup,
         execution::with_context,
+        report::request_log::RequestLog,
+        writers::{Start, Writers},
+    },
+    debugger::{
+        contracts::Lookup,
         failures::{may_have_failure, reason_in},
         traces::{Deadline, with_block},
-        writers::{Start, Writers},
     },
     protocol::{
         error::RpcError,
@@ -313,8 +316,8 @@ fn describe(
     block: &BlockRecord,
     console_callers: &B256Set,
 ) -> Vec<TransactionReport> {
-    let (view, contracts) = (local_view(context), &context.node.contracts);
-    let (host, node_limits) = (Arc::clone(&context.node.host), &context.node.limits);
+    let (view, contracts) = (local_view(context), &context.node.debugger.contracts);
+    let (host, node_limits) = (Arc::clone(&context.node.host), context.node.limits());
     let stopwatch = Deadline::new(host, node_limits, None, NEVER_CANCELLED.clone());
     // Each report continues the replay of the one before it. Printing evicts no client's replay.
     let budget = context.node.workers.quota(Group::Local).traces.clone();
@@ -410,7 +413,8 @@ pub(crate) fn debug_link(context: &Context, page: std::fmt::Arguments<'_>) -> St
     };
     let main = context
         .node
-        .path
+        .settings
+        .endpoint
         .as_deref()
         .unwrap_or_default()
         .trim_end_matches('/');

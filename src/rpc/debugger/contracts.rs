@@ -18,7 +18,7 @@ pub(crate) mod live;
 pub(crate) mod network;
 pub(crate) mod remembered;
 
-use super::Context;
+use crate::context::Context;
 use alloy::primitives::Address;
 use answers::Patience;
 use creations::{Creation, Creations};
@@ -67,7 +67,7 @@ impl Contracts {
     }
 
     /// Names the backend of the main chain.
-    pub(super) fn attach(&self, main: &Arc<dyn Backend>) {
+    pub(crate) fn attach(&self, main: &Arc<dyn Backend>) {
         self.main.get_or_init(|| Arc::downgrade(main));
     }
 
@@ -99,7 +99,7 @@ impl Contracts {
     }
 
     /// Returns the time for Sourcify that all steps of a new call share, if the node has one.
-    pub(super) fn patience(&self) -> Option<Patience> {
+    pub(crate) fn patience(&self) -> Option<Patience> {
         self.live().map(|_| Patience::default())
     }
 
@@ -200,8 +200,11 @@ impl Lookup {
     /// Returns a lookup that also knows the network which a context's chain forks.
     pub(crate) fn on(context: &Context, patience: Option<Patience>) -> Self {
         Self {
-            provider: Some((Arc::clone(&context.backend), context.node.units.clone())),
-            ..Self::new(&context.node.contracts, patience)
+            provider: Some((
+                Arc::clone(&context.backend),
+                context.node.debugger.units.clone(),
+            )),
+            ..Self::new(&context.node.debugger.contracts, patience)
         }
     }
 

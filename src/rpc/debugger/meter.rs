@@ -10,8 +10,11 @@ mod ledger;
 mod members;
 mod work;
 
-use super::{call::Call, contracts::Contracts, host::Host};
-use crate::protocol::limits::{Group, Limits};
+use super::contracts::Contracts;
+use crate::{
+    context::{call::Call, host::Host},
+    protocol::limits::{Group, Limits},
+};
 use alloy::eips::BlockId;
 use futures::{FutureExt as _, future::BoxFuture};
 use lane::Lane;
@@ -187,7 +190,7 @@ impl Meter {
     }
 
     /// Measures the transactions of a chain from now on.
-    pub(super) fn observe(self: &Arc<Self>, backend: &dyn Backend) {
+    pub(crate) fn observe(self: &Arc<Self>, backend: &dyn Backend) {
         let observer: Weak<Self> = Arc::downgrade(self);
         backend.observe(observer);
     }
@@ -270,7 +273,11 @@ pub(crate) async fn count_call(
     block: BlockId,
     has_failed: bool,
 ) {
-    let meter = call.node.meter().filter(|meter| meter.coverage.is_some());
+    let meter = call
+        .node
+        .debugger
+        .meter()
+        .filter(|meter| meter.coverage.is_some());
     let Some(meter) = meter.filter(|_| call.is_reported()) else {
         return;
     };
@@ -288,7 +295,7 @@ pub(crate) async fn count_call(
             call: Arc::clone(asked),
             view: view.cancelled_by(CancelFlag::within(&call.caller.quota.node_limits)),
             block,
-            gas: call.node.limits.call_gas.of(call.group()),
+            gas: call.node.limits().call_gas.of(call.group()),
             has_failed,
         });
         meter.lanes[call.group() as usize].admit(job, cost).await;

@@ -10,12 +10,8 @@ use super::{
     printer::Print,
 };
 use crate::{
-    context::{
-        Context,
-        call::Call,
-        failures::{Depth, of_call},
-        host::random,
-    },
+    context::{Context, call::Call, host::random},
+    debugger::failures::{Depth, of_call},
     protocol::error::{Explained, Explanation},
 };
 use alloy::{eips::BlockId, primitives::Bytes};
@@ -56,7 +52,7 @@ pub(crate) struct Failure {
 /// Begins to explain a failure, to list it, and to print its stack trace unless the narrator does.
 pub(crate) async fn begin(call: &Call, failure: Failure) -> Option<Explanation> {
     let call = call.captured().await.ok()?;
-    let place = Arc::clone(&call.node.explanation_places.0)
+    let place = Arc::clone(&call.node.debugger.explanation_places.0)
         .acquire_owned()
         .await;
 
@@ -159,10 +155,11 @@ async fn explain(call: &Call, failure: Failure, print: Option<Print>) -> Option<
         trace: Arc::clone(&trace),
     });
     let kept = printer.failed_calls.add(&failed, |earlier| {
-        earlier.inspect(|id| call.node.kept_failures.remove(*id));
+        earlier.inspect(|id| call.node.debugger.kept_failures.remove(*id));
         let id = earlier.or_else(|| random(&*call.node.host).ok().map(FailureId::new))?;
         // A node in a tab builds no call trees.
-        (cfg!(feature = "server") && call.node.kept_failures.add(id, &failed)).then_some(id)
+        (cfg!(feature = "server") && call.node.debugger.kept_failures.add(id, &failed))
+            .then_some(id)
     });
 
     let link = kept.map_or_default(|id| debug_link(call, format_args!("failure/{id}")));

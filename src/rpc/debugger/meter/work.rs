@@ -2,10 +2,9 @@
 
 use super::{Meter, ledger::Counts};
 use crate::{
-    context::{
+    context::{execution::at, host::blocking},
+    debugger::{
         contracts::Lookup,
-        execution::at,
-        host::blocking,
         traces::{Deadline, on_state},
     },
     protocol::{error::RpcError, limits::CallGas},

@@ -1,18 +1,20 @@
 //! Finds out why a call or a transaction failed by executing it again, so successful executions pay no overhead.
 
 use super::{
-    call::Call,
-    execution::{at, call_gas},
+    explanations::{self, Failure},
+    kept_failures::KeptContext,
     meter,
-    report::{
-        explanations::{self, Failure},
-        kept_failures::KeptContext,
-        narration::names_in,
-    },
+    narration::names_in,
     traces::{find_transaction, run_traced, with_block},
-    writers::{Start, Writers, version_at},
 };
-use crate::protocol::error::{Explanation, RpcError};
+use crate::{
+    context::{
+        call::Call,
+        execution::{at, call_gas},
+        writers::{Start, Writers, version_at},
+    },
+    protocol::error::{Explanation, RpcError},
+};
 use alloy::{
     consensus::Transaction as _,
     eips::BlockId,
@@ -266,7 +268,7 @@ async fn report_failure(
 
 /// Returns whether the errors of calls name the causes that the artifacts give.
 pub(crate) fn names_cause(call: &Call) -> bool {
-    call.node.conventions.infers_causes && call.node.contracts.may_know()
+    call.node.conventions.infers_causes && call.node.debugger.contracts.may_know()
 }
 
 /// Returns the cause for the caller's error. Without the right to names, it is what the data alone says.

@@ -1,11 +1,8 @@
 //! Finds the creation of a contract, whose init code tells contracts with the same code apart.
 
 use crate::{
-    context::{
-        host::Host,
-        old_states::creations,
-        traces::{Deadline, find_transaction, with_block},
-    },
+    context::{host::Host, old_states::creations},
+    debugger::traces::{Deadline, find_transaction, with_block},
     protocol::{error::RpcError, limits::Limits},
 };
 use alloy::{

@@ -1,9 +1,11 @@
 //! Executes mined blocks again for traces, on a blocking thread, within limits of time and memory.
 
-use super::{call::Call, execution::with_context, host::Host};
-use crate::protocol::{
-    error::{Cause, RpcError},
-    limits::{CallGas, Limits},
+use crate::{
+    context::{call::Call, execution::with_context, host::Host},
+    protocol::{
+        error::{Cause, RpcError},
+        limits::{CallGas, Limits},
+    },
 };
 use alloy::{eips::BlockId, primitives::B256};
 use praline_chain::{

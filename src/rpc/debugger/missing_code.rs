@@ -3,7 +3,8 @@
 
 use super::printer::CAN_PRINT;
 use crate::{
-    context::{Context, contracts::Lookup, execution::at},
+    context::{Context, execution::at},
+    debugger::contracts::Lookup,
     protocol::limits::CallGas,
 };
 use alloy::{
@@ -50,7 +51,7 @@ pub(crate) fn lacks_code(view: &View, block: BlockId, to: Address) -> bool {
 
 /// Warns about a call of an address without code, if its function is known. This blocks.
 pub(crate) fn warn(context: &Context, view: &View, to: Address, input: &[u8]) {
-    let project = Lookup::new(&context.node.contracts, None).project(view);
+    let project = Lookup::new(&context.node.debugger.contracts, None).project(view);
     let called = at(view, BlockId::latest(), CallGas::default(), |evm| {
         Ok(Decoder::new(&project, evm).call(to, input, None))
     });

@@ -11,11 +11,12 @@ use super::{
     narration::{Narration, with_names},
     printer::{CAN_PRINT, Traces, headed},
 };
-use crate::context::{
-    Context,
-    call::Call,
-    failures::{self, Depth},
-    traces::{find_transaction, run_traced, trace_mined, with_block},
+use crate::{
+    context::{Context, call::Call},
+    debugger::{
+        failures::{self, Depth},
+        traces::{find_transaction, run_traced, trace_mined, with_block},
+    },
 };
 use alloy::primitives::B256;
 use praline_chain::{
