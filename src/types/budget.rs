@@ -1,6 +1,6 @@
 //! Limits the memory for buffered data: incoming requests, outgoing responses, lines to print.
 
-use crate::memory::User;
+use crate::memory::{BUDGET, User};
 use std::sync::{
     Arc,
     atomic::{AtomicUsize, Ordering},
@@ -85,7 +85,7 @@ impl Reservation {
             return false;
         }
         if let Some(user) = count.user {
-            user.add(more);
+            BUDGET.add(user, more);
         }
         self.bytes += more;
         true
@@ -97,7 +97,7 @@ impl Drop for Reservation {
         let count = &self.budget.0;
         count.reserved.fetch_sub(self.bytes, Ordering::Relaxed);
         if let Some(user) = count.user {
-            user.subtract(self.bytes);
+            BUDGET.subtract(user, self.bytes);
         }
     }
 }

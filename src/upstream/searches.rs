@@ -5,7 +5,7 @@
 use crate::rpc::RpcCall;
 use alloy::primitives::{B256, U64, keccak256};
 use parking_lot::Mutex;
-use praline_types::memory::cache_bytes;
+use praline_types::memory::BUDGET;
 use serde_json::{Map, Value};
 use std::collections::{BTreeMap, VecDeque};
 
@@ -86,7 +86,7 @@ impl Searches {
         pages.logs.insert(page, logs.to_owned());
         pages.oldest_first.push_back(page);
         pages.bytes += PAGE_BYTES + logs.len();
-        while pages.bytes > cache_bytes(BYTES_MAX)
+        while pages.bytes > BUDGET.cache_bytes(BYTES_MAX)
             && let Some(oldest) = pages.oldest_first.pop_front()
         {
             pages.bytes -= PAGE_BYTES + pages.logs.remove(&oldest).map_or(0, |logs| logs.len());

@@ -5,7 +5,7 @@
 
 use crate::type_config::{Entry, EntryContent};
 use praline_types::LogIndex;
-use praline_types::memory::cache_bytes;
+use praline_types::memory::BUDGET;
 use std::collections::VecDeque;
 
 /// The approximate size of an entry without its payload, in bytes.
@@ -60,7 +60,7 @@ impl EntryWindow {
         self.durable_end = self.durable_end.max(end);
         let limit_bytes = match self.limit_bytes {
             usize::MAX => usize::MAX,
-            bytes => cache_bytes(bytes).max(bytes / 16),
+            bytes => BUDGET.cache_bytes(bytes).max(bytes / 16),
         };
         while self.bytes > limit_bytes && self.first().is_some_and(|first| first < self.durable_end)
         {

@@ -4,7 +4,7 @@
 //! A write is durable in the log. The archive only limits how much of the log a restart applies again.
 
 use praline_chain::archive::{Archive, StoreError};
-use praline_types::memory::cache_bytes;
+use praline_types::memory::BUDGET;
 use std::{
     panic::resume_unwind,
     sync::{Arc, mpsc},
@@ -64,7 +64,7 @@ fn run(archive: &Archive, stopped: &mpsc::Receiver<()>) -> Result<(), StoreError
         if super::memory::in_use().is_some_and(|memory| memory.is_tight()) {
             archive.trim_caches();
         }
-        let early_bytes = cache_bytes(EARLY_BYTES).max(LARGE_BYTES);
+        let early_bytes = BUDGET.cache_bytes(EARLY_BYTES).max(LARGE_BYTES);
         let is_due = last.elapsed() >= FLUSH_INTERVAL || archive.pending_bytes() >= early_bytes;
         if is_due && flush_if_due(archive, last.elapsed())? {
             last = Instant::now();

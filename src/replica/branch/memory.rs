@@ -8,7 +8,7 @@
 
 use parking_lot::Mutex;
 use praline_chain::{Chain, Footprint, Rejection, archive::Archive};
-use praline_types::memory::{Holding, User};
+use praline_types::memory::{BUDGET, Holding, User};
 use std::{
     collections::BTreeMap,
     sync::{
@@ -71,7 +71,7 @@ impl BranchMemory {
             first: chain.footprint(),
             snapshots: Mutex::new(praline_chain::SnapshotSizes::after(chain)),
             size,
-            counted: Holding::new(User::Branches),
+            counted: BUDGET.holding(User::Branches),
             lent: Mutex::default(),
         }
     }

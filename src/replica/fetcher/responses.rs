@@ -2,7 +2,7 @@
 
 use alloy::primitives::B256;
 use parking_lot::{Mutex, MutexGuard};
-use praline_types::memory::cache_bytes;
+use praline_types::memory::BUDGET;
 use std::collections::{HashMap, VecDeque};
 
 /// The size of all cached responses, bytes. The oldest are removed beyond it.
@@ -58,7 +58,7 @@ impl ResponseCache {
         }
         entries.order.push_back(key);
         entries.bytes += bytes;
-        while entries.bytes > cache_bytes(BYTES_MAX)
+        while entries.bytes > BUDGET.cache_bytes(BYTES_MAX)
             && let Some(oldest) = entries.order.pop_front()
         {
             if let Some(response) = entries.responses.remove(&oldest) {

@@ -11,7 +11,7 @@ use praline_chain::transaction::SignedTransaction;
 use praline_replica::api::ChainEvent;
 use praline_types::{
     LogIndex,
-    memory::{Holding, User, kept_bytes},
+    memory::{BUDGET, Holding, User},
 };
 use std::{
     collections::{HashMap, VecDeque},
@@ -83,7 +83,7 @@ impl Journal {
     pub(crate) fn new(bytes_max: usize) -> Self {
         Self {
             state: Mutex::default(),
-            memory: Holding::new(User::Journal),
+            memory: BUDGET.holding(User::Journal),
             bytes_max,
         }
     }
@@ -187,7 +187,7 @@ impl Journal {
             state.wanted_until = Duration::ZERO;
         }
 
-        let bytes_max = kept_bytes(self.bytes_max);
+        let bytes_max = BUDGET.kept_bytes(self.bytes_max);
         while let Some(oldest) = state.records.pop_front_if(|oldest| {
             state.bytes > bytes_max || oldest.expires < now || state.wanted_until.is_zero()
         }) {

@@ -19,7 +19,7 @@ use futures::{
     future::{AbortHandle, Either, abortable, select},
 };
 use praline_chain::cancel::CancelFlag;
-use praline_types::memory::Turn;
+use praline_types::memory::BUDGET;
 use std::{sync::Arc, time::Duration};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
@@ -164,7 +164,7 @@ async fn run(
         return (stopping(), None);
     };
     let turn = loop {
-        match Turn::try_take() {
+        match BUDGET.try_take_turn() {
             Some(turn) => break turn,
             None => host.sleep(TURN_CHECK).await,
         }

@@ -21,7 +21,7 @@ use praline_chain::{
     view::View,
 };
 use praline_solidity::{Cause, StackTrace, check::Origin};
-use praline_types::memory::{Holding, User, cache_bytes};
+use praline_types::memory::{BUDGET, Holding, User};
 use std::{
     cell::RefCell,
     collections::VecDeque,
@@ -308,7 +308,7 @@ impl Queue {
 }
 
 fn present_limit() -> usize {
-    cache_bytes(BYTES_MAX).max(BYTES_MIN)
+    BUDGET.cache_bytes(BYTES_MAX).max(BYTES_MIN)
 }
 
 impl KeptFailures {
@@ -320,7 +320,7 @@ impl KeptFailures {
             return false;
         }
 
-        let memory = Holding::new(User::Failures);
+        let memory = BUDGET.holding(User::Failures);
         memory.set(bytes);
         let mut queue = self.0.lock();
         queue.failures.push_back((id, memory, Arc::clone(failure)));

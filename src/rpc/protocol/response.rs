@@ -5,7 +5,7 @@ use super::error::{Cause, RpcError};
 use parking_lot::Mutex;
 use praline_types::{
     ByteBudget, Reservation,
-    memory::{MemoryReservation, Shortage, User, check_held, grow_buffer},
+    memory::{BUDGET, MemoryReservation, Shortage, User},
 };
 use std::{borrow::Cow, sync::Arc};
 
@@ -42,7 +42,7 @@ pub(crate) fn make_room(response: &mut Vec<u8>, more: usize, limit: usize) -> Re
         return Err(too_large(limit));
     }
     let bytes_max = limit.saturating_add(more);
-    Ok(grow_buffer(response, more, bytes_max, User::Responses)?)
+    Ok(BUDGET.grow_buffer(response, more, bytes_max, User::Responses)?)
 }
 
 /// Asks for the memory of a response of about `bytes`, whose buffer will double as it grows.
@@ -50,7 +50,7 @@ pub(crate) fn reserve_response(bytes: usize, limit: usize) -> Result<MemoryReser
     if bytes > limit {
         return Err(too_large(limit));
     }
-    Ok(MemoryReservation::of(User::Responses, bytes / 2 * 5)?)
+    Ok(BUDGET.reserve(User::Responses, bytes / 2 * 5)?)
 }
 
 /// Reserves memory for a partially built list while other work runs.
@@ -131,7 +131,7 @@ impl<'a> ResponseMemory<'a> {
     /// Reserves memory like [`Self::take`], and also fails if the process needs that memory back.
     pub(crate) fn take_unless_short(&self, bytes: usize) -> Result<(), RpcError> {
         if bytes > UNCOUNTED || self.used.lock().bytes > UNCOUNTED {
-            check_held(self.budget.reserved().saturating_add(bytes))?;
+            BUDGET.check_held(self.budget.reserved().saturating_add(bytes))?;
         }
         self.take(bytes)
     }

@@ -7,7 +7,7 @@
 
 use praline_types::{
     ByteBudget, Reservation,
-    memory::{MemoryReservation, Shortage, User, grow_buffer},
+    memory::{BUDGET, Shortage, User},
 };
 use std::{
     io,
@@ -117,7 +117,7 @@ impl Body<'_> {
         if size > self.bytes.capacity() {
             let capacity = self.reserve(size).await;
             let more = capacity - self.bytes.len();
-            grow_buffer(&mut self.bytes, more, capacity, User::Requests)?;
+            BUDGET.grow_buffer(&mut self.bytes, more, capacity, User::Requests)?;
             // Time spent waiting for memory does not count against the client.
             self.restart_interval();
         }
@@ -194,7 +194,7 @@ impl Unfinished {
 
         // The socket's reader doubles its buffer, and then copies the message out of it.
         let is_next_step = self.bytes / MESSAGE_STEP_BYTES > steps_before;
-        if is_next_step && MemoryReservation::of(User::Requests, 2 * self.bytes).is_err() {
+        if is_next_step && BUDGET.reserve(User::Requests, 2 * self.bytes).is_err() {
             return false;
         }
 

@@ -1,5 +1,6 @@
 //! Counts what holds the memory of a process, so that a message can name the largest user.
 
+use super::Budget;
 use serde::{Deserialize, Serialize};
 use std::{
     fmt,
@@ -40,22 +41,6 @@ impl User {
         Self::Journal,
         Self::Failures,
     ];
-
-    /// Returns the bytes that all members of the process hold for this user.
-    pub fn bytes(self) -> usize {
-        HELD_BYTES[self as usize].load(Relaxed)
-    }
-
-    pub(crate) fn add(self, bytes: usize) {
-        HELD_BYTES[self as usize].fetch_add(bytes, Relaxed);
-        if Self::WORK.contains(&self) {
-            WORK_PEAK_BYTES.fetch_max(work_bytes(), Relaxed);
-        }
-    }
-
-    pub(crate) fn subtract(self, bytes: usize) {
-        HELD_BYTES[self as usize].fetch_sub(bytes, Relaxed);
-    }
 }
 
 impl fmt::Display for User {
@@ -74,47 +59,64 @@ impl fmt::Display for User {
     }
 }
 
-static HELD_BYTES: [AtomicUsize; User::Failures as usize + 1] = [const { AtomicUsize::new(0) }; _];
-static WORK_PEAK_BYTES: AtomicUsize = AtomicUsize::new(0);
+impl Budget {
+    /// Returns the bytes that all members of the process hold for a user.
+    pub fn held_by(&self, user: User) -> usize {
+        self.held_bytes[user as usize].load(Relaxed)
+    }
 
-fn work_bytes() -> usize {
-    User::WORK.iter().map(|user| user.bytes()).sum()
-}
+    pub(crate) fn add(&self, user: User, bytes: usize) {
+        self.held_bytes[user as usize].fetch_add(bytes, Relaxed);
+        if User::WORK.contains(&user) {
+            self.work_peak_bytes.fetch_max(self.work_bytes(), Relaxed);
+        }
+    }
 
-/// Returns the most memory that requests have held since the last call.
-pub fn take_work_peak() -> usize {
-    WORK_PEAK_BYTES.swap(work_bytes(), Relaxed)
-}
+    pub(crate) fn subtract(&self, user: User, bytes: usize) {
+        self.held_bytes[user as usize].fetch_sub(bytes, Relaxed);
+    }
 
-/// Returns the largest user of a process that uses `used_bytes` in all.
-pub fn largest_user(used_bytes: usize) -> User {
-    let counted = User::WORK.into_iter().chain(User::KEPT);
-    let sizes: Vec<_> = counted.map(|user| (user.bytes(), user)).collect();
-    let uncounted = used_bytes.saturating_sub(sizes.iter().map(|(bytes, _)| bytes).sum());
+    fn work_bytes(&self) -> usize {
+        User::WORK.iter().map(|user| self.held_by(*user)).sum()
+    }
 
-    let largest = sizes.into_iter().max_by_key(|(bytes, _)| *bytes);
-    match largest {
-        Some((bytes, user)) if bytes > uncounted => user,
-        _ => User::Chains,
+    /// Returns the most memory that requests have held since the last call.
+    pub fn take_work_peak(&self) -> usize {
+        self.work_peak_bytes.swap(self.work_bytes(), Relaxed)
+    }
+
+    /// Returns the largest user of a process that uses `used_bytes` in all.
+    pub fn largest_user(&self, used_bytes: usize) -> User {
+        let counted = User::WORK.into_iter().chain(User::KEPT);
+        let sizes: Vec<_> = counted.map(|user| (self.held_by(user), user)).collect();
+        let uncounted = used_bytes.saturating_sub(sizes.iter().map(|(bytes, _)| bytes).sum());
+
+        let largest = sizes.into_iter().max_by_key(|(bytes, _)| *bytes);
+        match largest {
+            Some((bytes, user)) if bytes > uncounted => user,
+            _ => User::Chains,
+        }
+    }
+
+    /// Returns a holding of no bytes.
+    pub fn holding(&'static self, user: User) -> Holding {
+        Holding {
+            budget: self,
+            user,
+            bytes: AtomicUsize::new(0),
+        }
     }
 }
 
 /// Memory that counts for a user until this is dropped.
 #[derive(Debug)]
 pub struct Holding {
+    pub(super) budget: &'static Budget,
     user: User,
     bytes: AtomicUsize,
 }
 
 impl Holding {
-    /// Creates a holding of no bytes.
-    pub fn new(user: User) -> Self {
-        Self {
-            user,
-            bytes: AtomicUsize::new(0),
-        }
-    }
-
     /// Returns its size.
     pub fn bytes(&self) -> usize {
         self.bytes.load(Relaxed)
@@ -124,9 +126,9 @@ impl Holding {
     pub fn set(&self, bytes: usize) {
         let before = self.bytes.swap(bytes, Relaxed);
         if bytes > before {
-            self.user.add(bytes - before);
+            self.budget.add(self.user, bytes - before);
         } else if bytes < before {
-            self.user.subtract(before - bytes);
+            self.budget.subtract(self.user, before - bytes);
         }
     }
 }

@@ -3,11 +3,8 @@
 //! Each decision measures the process afresh, so it includes memory that is not counted. Only what
 //! other work has announced and may not have allocated yet has to be added to the measurement.
 
-use super::{Holding, Pressure, TRACE_BYTES_MAX, User, largest_user, pressure};
-use std::sync::{
-    OnceLock,
-    atomic::{AtomicUsize, Ordering::Relaxed},
-};
+use super::{Budget, Holding, Pressure, User};
+use std::sync::atomic::Ordering::Relaxed;
 
 /// Work up to this size does not ask, so that ordinary requests never pay for a measurement.
 const SMALL_BYTES: usize = 1 << 20;
@@ -32,11 +29,6 @@ const TURN_BYTES: usize = 32 << 20;
 /// Below this much free memory, a buffer's spare room is written to, so that measurements see it.
 const AMPLE_BYTES: usize = 2 << 30;
 
-static MEASURE: OnceLock<fn() -> Option<Free>> = OnceLock::new();
-static MEMBERS: AtomicUsize = AtomicUsize::new(1);
-static TURNS: AtomicUsize = AtomicUsize::new(0);
-static RESERVED_BYTES: AtomicUsize = AtomicUsize::new(0);
-
 /// The memory that a process has left, in bytes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Free {
@@ -48,22 +40,6 @@ pub struct Free {
     pub for_data: usize,
     /// What the process uses.
     pub used: usize,
-}
-
-/// Sets the function that measures the process, and the number of members that run in it. Each
-/// member has its own copy of the chains. The function of the first call stays.
-pub fn measure_with(measure: fn() -> Option<Free>, members: usize) {
-    MEASURE.get_or_init(|| measure);
-    MEMBERS.store(members.max(1), Relaxed);
-}
-
-/// Returns the memory that all members of the process need to commit an entry of this size.
-pub fn write_bytes(entry_bytes: usize) -> usize {
-    entry_bytes * ENTRY_COPIES * MEMBERS.load(Relaxed)
-}
-
-fn measured() -> Option<Free> {
-    MEASURE.get()?()
 }
 
 /// The process lacks the memory for some work.
@@ -78,32 +54,6 @@ pub struct Shortage {
     missing: usize,
     used: usize,
     largest: User,
-}
-
-impl Free {
-    /// Fails unless `bytes` of large objects fit beside the margin of a client that holds this
-    /// much.
-    fn check_large(&self, bytes: usize, held_bytes: usize) -> Result<(), Shortage> {
-        let margin = margin(held_bytes);
-        self.check(bytes + margin / UNMAPPED_MARGIN_DIVISOR, self.unmapped)?;
-        self.check(bytes + margin, self.unmapped + self.reusable)
-    }
-
-    /// Fails unless `bytes` of small objects fit beside the margin.
-    fn check_small(&self, bytes: usize) -> Result<(), Shortage> {
-        self.check(bytes + MARGIN_BYTES, self.unmapped + self.reusable)
-    }
-
-    fn check(&self, needed: usize, available: usize) -> Result<(), Shortage> {
-        if needed <= available {
-            return Ok(());
-        }
-        Err(Shortage {
-            missing: needed - available,
-            used: self.used,
-            largest: largest_user(self.used),
-        })
-    }
 }
 
 /// Returns the memory that must stay free beside a client that holds this much.
@@ -125,30 +75,6 @@ pub struct MemoryReservation {
 }
 
 impl MemoryReservation {
-    /// Creates a reservation of no bytes.
-    fn new(user: User) -> Self {
-        Self {
-            holding: Holding::new(user),
-            has_small_objects: false,
-            pending: 0,
-        }
-    }
-
-    /// Asks for `bytes` of memory.
-    pub fn of(user: User, bytes: usize) -> Result<Self, Shortage> {
-        let mut reservation = Self::new(user);
-        reservation.next_step(bytes)?;
-        Ok(reservation)
-    }
-
-    /// Asks for `bytes` of objects that each take less than a megabyte.
-    pub fn of_small_objects(user: User, bytes: usize) -> Result<Self, Shortage> {
-        let mut reservation = Self::new(user);
-        reservation.has_small_objects = true;
-        reservation.next_step(bytes)?;
-        Ok(reservation)
-    }
-
     /// Asks for `bytes` more, after the memory of the earlier steps has been allocated.
     pub fn next_step(&mut self, bytes: usize) -> Result<(), Shortage> {
         self.settle();
@@ -163,31 +89,36 @@ impl MemoryReservation {
     /// Notes that the reserved memory has been allocated.
     pub fn settle(&mut self) {
         if self.pending > 0 {
-            RESERVED_BYTES.fetch_sub(std::mem::take(&mut self.pending), Relaxed);
+            let pending = std::mem::take(&mut self.pending);
+            self.holding
+                .budget
+                .reserved_bytes
+                .fetch_sub(pending, Relaxed);
         }
     }
 
     /// Adds to the pending memory of a client that then holds `held_bytes`, and returns the
     /// measurement that allowed it.
     fn announce(&mut self, bytes: usize, held_bytes: usize) -> Result<Option<Free>, Shortage> {
+        let budget = self.holding.budget;
         // The cap keeps the sum of absurd estimates from overflowing.
         let bytes = bytes.min(usize::MAX >> 8);
 
         // The sum is read first. Work that ends in between then counts twice, and never not at all.
-        let reserved = RESERVED_BYTES.fetch_add(bytes, Relaxed) + bytes;
-        let reserved = reserved + TURNS.load(Relaxed).saturating_sub(1) * TURN_BYTES;
-        let free = measured();
+        let reserved = budget.reserved_bytes.fetch_add(bytes, Relaxed) + bytes;
+        let reserved = reserved + budget.turns.load(Relaxed).saturating_sub(1) * TURN_BYTES;
+        let free = budget.measured();
         let outcome = free.map_or(Ok(()), |free| {
             if self.has_small_objects {
-                free.check_small(reserved)
+                budget.check_small(free, reserved)
             } else {
-                free.check_large(reserved, held_bytes)
+                budget.check_large(free, reserved, held_bytes)
             }
         });
 
         match outcome {
             Ok(()) => self.pending += bytes,
-            Err(_) => drop(RESERVED_BYTES.fetch_sub(bytes, Relaxed)),
+            Err(_) => drop(budget.reserved_bytes.fetch_sub(bytes, Relaxed)),
         }
         outcome.map(|()| free)
     }
@@ -199,88 +130,160 @@ impl Drop for MemoryReservation {
     }
 }
 
-/// Fails if a group of clients that holds this much has to let go of what it has just allocated.
-pub fn check_held(held_bytes: usize) -> Result<(), Shortage> {
-    if held_bytes <= SMALL_BYTES {
-        return Ok(());
-    }
-    measured().map_or(Ok(()), |free| free.check_large(0, held_bytes))
-}
-
-/// Asks for the memory with which the members of the process can finish a load, whose entries have
-/// `entry_bytes` in all, and add `state_bytes` to the chain.
-pub fn reserve_load(state_bytes: usize, entry_bytes: usize) -> Result<MemoryReservation, Shortage> {
-    // Storing the new state takes about as much as one more member would.
-    let members = MEMBERS.load(Relaxed);
-    let lasting_bytes = entry_bytes + (members + 1) * state_bytes;
-    if lasting_bytes > SMALL_BYTES
-        && let Some(free) = measured()
-    {
-        free.check(lasting_bytes, free.for_data)?;
+impl Budget {
+    fn nothing_for(&'static self, user: User) -> MemoryReservation {
+        MemoryReservation {
+            holding: self.holding(user),
+            has_small_objects: false,
+            pending: 0,
+        }
     }
 
-    let unstored_bytes = members * UNSTORED_COPIES * entry_bytes.min(UNSTORED_BYTES_MAX);
-    MemoryReservation::of_small_objects(User::Dumps, unstored_bytes.max(lasting_bytes))
-}
-
-/// Makes room for `more` bytes in a buffer that will never hold more than `bytes_max`.
-pub fn grow_buffer(
-    buffer: &mut Vec<u8>,
-    more: usize,
-    bytes_max: usize,
-    user: User,
-) -> Result<(), Shortage> {
-    let needed = buffer.len().saturating_add(more);
-    if needed <= buffer.capacity() {
-        return Ok(());
-    }
-    if needed <= SMALL_BYTES {
-        buffer.reserve(more);
-        return Ok(());
+    /// Asks for `bytes` of memory.
+    pub fn reserve(&'static self, user: User, bytes: usize) -> Result<MemoryReservation, Shortage> {
+        let mut reservation = self.nothing_for(user);
+        reservation.next_step(bytes)?;
+        Ok(reservation)
     }
 
-    // The old buffer exists until it is copied, so a smaller step may fit where a doubling does
-    // not.
-    let mut reservation = MemoryReservation::new(user);
-    let mut ask = |capacity: usize| {
-        let capacity = capacity.min(bytes_max).max(needed);
-        let free = reservation.announce(capacity, capacity)?;
-        Ok((capacity, free))
-    };
-    let (capacity, free) = ask(2 * buffer.capacity()).or_else(|_: Shortage| ask(needed / 8 * 9))?;
-    reservation.holding.set(buffer.capacity() + capacity);
-
-    let length = buffer.len();
-    buffer.reserve_exact(capacity - length);
-    if free.is_some_and(|free| free.unmapped < AMPLE_BYTES) {
-        buffer.resize(capacity, 0);
-        buffer.truncate(length);
+    /// Asks for `bytes` of objects that each take less than a megabyte.
+    pub fn reserve_small_objects(
+        &'static self,
+        user: User,
+        bytes: usize,
+    ) -> Result<MemoryReservation, Shortage> {
+        let mut reservation = self.nothing_for(user);
+        reservation.has_small_objects = true;
+        reservation.next_step(bytes)?;
+        Ok(reservation)
     }
-    Ok(())
+
+    /// Returns the memory that all members of the process need to commit an entry of this size.
+    pub fn write_bytes(&self, entry_bytes: usize) -> usize {
+        entry_bytes * ENTRY_COPIES * self.members.load(Relaxed)
+    }
+
+    /// Fails if a group of clients that holds this much has to let go of what it has just allocated.
+    pub fn check_held(&self, held_bytes: usize) -> Result<(), Shortage> {
+        if held_bytes <= SMALL_BYTES {
+            return Ok(());
+        }
+        self.measured()
+            .map_or(Ok(()), |free| self.check_large(free, 0, held_bytes))
+    }
+
+    /// Asks for the memory with which the members of the process can finish a load, whose entries have
+    /// `entry_bytes` in all, and add `state_bytes` to the chain.
+    pub fn reserve_load(
+        &'static self,
+        state_bytes: usize,
+        entry_bytes: usize,
+    ) -> Result<MemoryReservation, Shortage> {
+        // Storing the new state takes about as much as one more member would.
+        let members = self.members.load(Relaxed);
+        let lasting_bytes = entry_bytes + (members + 1) * state_bytes;
+        if lasting_bytes > SMALL_BYTES
+            && let Some(free) = self.measured()
+        {
+            self.check(free, lasting_bytes, free.for_data)?;
+        }
+
+        let unstored_bytes = members * UNSTORED_COPIES * entry_bytes.min(UNSTORED_BYTES_MAX);
+        self.reserve_small_objects(User::Dumps, unstored_bytes.max(lasting_bytes))
+    }
+
+    /// Makes room for `more` bytes in a buffer that will never hold more than `bytes_max`.
+    pub fn grow_buffer(
+        &'static self,
+        buffer: &mut Vec<u8>,
+        more: usize,
+        bytes_max: usize,
+        user: User,
+    ) -> Result<(), Shortage> {
+        let needed = buffer.len().saturating_add(more);
+        if needed <= buffer.capacity() {
+            return Ok(());
+        }
+        if needed <= SMALL_BYTES {
+            buffer.reserve(more);
+            return Ok(());
+        }
+
+        // The old buffer exists until it is copied, so a smaller step may fit where a doubling does
+        // not.
+        let mut reservation = self.nothing_for(user);
+        let mut ask = |capacity: usize| {
+            let capacity = capacity.min(bytes_max).max(needed);
+            let free = reservation.announce(capacity, capacity)?;
+            Ok((capacity, free))
+        };
+        let (capacity, free) =
+            ask(2 * buffer.capacity()).or_else(|_: Shortage| ask(needed / 8 * 9))?;
+        reservation.holding.set(buffer.capacity() + capacity);
+
+        let length = buffer.len();
+        buffer.reserve_exact(capacity - length);
+        if free.is_some_and(|free| free.unmapped < AMPLE_BYTES) {
+            buffer.resize(capacity, 0);
+            buffer.truncate(length);
+        }
+        Ok(())
+    }
+
+    /// Returns a turn, unless others are running and the process has no room for one more.
+    pub fn try_take_turn(&'static self) -> Option<Turn> {
+        let others = self.turns.fetch_add(1, Relaxed);
+        let turn = Turn(self);
+        if others == 0 || self.has_pressure(Pressure::None) {
+            return Some(turn);
+        }
+
+        let needed = (others + 1) * TURN_BYTES + self.reserved_bytes.load(Relaxed);
+        let has_room = |free| self.check_large(free, needed, needed).is_ok();
+        self.measured().is_none_or(has_room).then_some(turn)
+    }
+
+    /// Returns the share of a trace that has no memory yet.
+    pub fn trace_share(&'static self) -> TraceShare {
+        TraceShare(self.nothing_for(User::Traces))
+    }
+
+    /// Fails unless `bytes` of large objects fit beside the margin of a client that holds this
+    /// much.
+    fn check_large(&self, free: Free, bytes: usize, held_bytes: usize) -> Result<(), Shortage> {
+        let margin = margin(held_bytes);
+        self.check(
+            free,
+            bytes + margin / UNMAPPED_MARGIN_DIVISOR,
+            free.unmapped,
+        )?;
+        self.check(free, bytes + margin, free.unmapped + free.reusable)
+    }
+
+    /// Fails unless `bytes` of small objects fit beside the margin.
+    fn check_small(&self, free: Free, bytes: usize) -> Result<(), Shortage> {
+        self.check(free, bytes + MARGIN_BYTES, free.unmapped + free.reusable)
+    }
+
+    fn check(&self, free: Free, needed: usize, available: usize) -> Result<(), Shortage> {
+        if needed <= available {
+            return Ok(());
+        }
+        Err(Shortage {
+            missing: needed - available,
+            used: free.used,
+            largest: self.largest_user(free.used),
+        })
+    }
 }
 
 /// The right to run an execution or a search, whose memory is not known beforehand.
 #[derive(Debug)]
-pub struct Turn(());
-
-impl Turn {
-    /// Returns a turn, unless others are running and the process has no room for one more.
-    pub fn try_take() -> Option<Self> {
-        let others = TURNS.fetch_add(1, Relaxed);
-        let turn = Self(());
-        if others == 0 || pressure() == Pressure::None {
-            return Some(turn);
-        }
-
-        let needed = (others + 1) * TURN_BYTES + RESERVED_BYTES.load(Relaxed);
-        let has_room = measured().is_none_or(|free| free.check_large(needed, needed).is_ok());
-        has_room.then_some(turn)
-    }
-}
+pub struct Turn(&'static Budget);
 
 impl Drop for Turn {
     fn drop(&mut self) {
-        TURNS.fetch_sub(1, Relaxed);
+        self.0.turns.fetch_sub(1, Relaxed);
     }
 }
 
@@ -290,7 +293,7 @@ pub struct TraceShare(MemoryReservation);
 
 impl Default for TraceShare {
     fn default() -> Self {
-        Self(MemoryReservation::new(User::Traces))
+        super::BUDGET.trace_share()
     }
 }
 
@@ -299,13 +302,14 @@ impl TraceShare {
     /// trace allocates half of its memory only at its end.
     pub fn grow(&mut self, more: usize) -> bool {
         let reservation = &mut self.0;
+        let budget = reservation.holding.budget;
         let held = reservation.holding.bytes().saturating_add(more);
-        let of_all_traces = User::Traces.bytes().saturating_add(more);
+        let of_all_traces = budget.held_by(User::Traces).saturating_add(more);
         if of_all_traces > TRACE_BYTES_MIN {
             // While a trace is copied, it needs twice what it has counted. A quarter of that
             // exists.
             let pending = held.saturating_add(held / 2) - reservation.pending;
-            let is_allowed = of_all_traces <= TRACE_BYTES_MAX.load(Relaxed);
+            let is_allowed = of_all_traces <= budget.trace_bytes_max.load(Relaxed);
             if !is_allowed || reservation.announce(pending, held).is_err() {
                 return false;
             }

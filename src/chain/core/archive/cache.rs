@@ -3,7 +3,7 @@
 use crate::block::BlockRecord;
 use alloy::primitives::{B256, map::HashMap};
 use parking_lot::Mutex;
-use praline_types::memory::cache_bytes;
+use praline_types::memory::BUDGET;
 use std::{
     collections::BTreeMap,
     sync::{Arc, Weak},
@@ -112,7 +112,7 @@ impl BlockCache {
     pub(super) fn trim(&mut self) {
         // Decoding a large block takes long, so the last one stays in any case.
         while self.blocks.len() > MAX_BLOCKS
-            || (self.bytes > cache_bytes(self.max_bytes) && self.blocks.len() > 1)
+            || (self.bytes > BUDGET.cache_bytes(self.max_bytes) && self.blocks.len() > 1)
         {
             let Some((_, oldest)) = self.uses.pop_first() else {
                 return;

@@ -9,7 +9,7 @@ use super::{
     store::{Batch, Store, StoreError, Table},
 };
 use alloy::primitives::Bytes;
-use praline_types::memory::cache_bytes;
+use praline_types::memory::BUDGET;
 use std::{collections::BTreeMap, ops::Bound};
 
 /// The start of the keys, before the block's number.
@@ -71,7 +71,7 @@ impl Archive {
             cache.bytes -= ENTRY_BYTES + replaced.len();
         }
         let bytes = cache.bytes + ENTRY_BYTES + traces.len();
-        if bytes <= cache_bytes(CACHE_BYTES_MAX) && self.inherited_bytes.is_none() {
+        if bytes <= BUDGET.cache_bytes(CACHE_BYTES_MAX) && self.inherited_bytes.is_none() {
             cache.blocks.insert(number, traces);
             cache.bytes = bytes;
         }
@@ -85,7 +85,7 @@ impl Archive {
         }
         self.cache.lock().trim();
         let mut traces = self.trace_cache.lock();
-        if traces.bytes > cache_bytes(CACHE_BYTES_MAX) {
+        if traces.bytes > BUDGET.cache_bytes(CACHE_BYTES_MAX) {
             *traces = TraceCache::default();
         }
     }

@@ -5,7 +5,7 @@
 
 use super::BlockRecord;
 use alloy::primitives::{Address, B256, U256};
-use praline_types::memory::cache_bytes;
+use praline_types::memory::BUDGET;
 use revm::state::EvmState;
 use std::{
     collections::VecDeque,
@@ -72,7 +72,10 @@ impl SlotChangeCache {
 
     /// Keeps all changes by a block's transactions, if they fit.
     pub fn insert(&self, block: &BlockRecord, changes: &[SlotChange]) {
-        let Some(room) = cache_bytes(BYTES_MAX).checked_sub(size_of_val(changes)) else {
+        let Some(room) = BUDGET
+            .cache_bytes(BYTES_MAX)
+            .checked_sub(size_of_val(changes))
+        else {
             return;
         };
         let mut blocks = self.blocks();

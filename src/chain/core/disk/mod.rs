@@ -27,7 +27,7 @@ use crate::archive::{
 use errors::{Failure, guarded, is_io, open_error, store_error};
 use keys::Keys;
 use parking_lot::{RwLock, RwLockWriteGuard};
-use praline_types::memory::cache_bytes;
+use praline_types::memory::BUDGET;
 use read::{Snapshot, TableReader};
 use redb::{
     Builder, Database, DatabaseError, Error, ReadableDatabase, ReadableTable as _, TableDefinition,
@@ -342,5 +342,5 @@ impl Store for ChainStore {
 /// Returns the size of redb's cache. It cannot change while a file is open, so it keeps room for
 /// the upper levels of the trees.
 fn page_cache_bytes() -> usize {
-    cache_bytes(CACHE_BYTES).max(CACHE_BYTES / 4)
+    BUDGET.cache_bytes(CACHE_BYTES).max(CACHE_BYTES / 4)
 }

@@ -40,7 +40,7 @@ use praline_chain_core::{
     spec::{ForkRules, Hardfork},
     transaction::SignedTransaction,
 };
-use praline_types::memory::cache_bytes;
+use praline_types::memory::BUDGET;
 use revm::{
     Database as _, DatabaseCommit as _, Inspector,
     context::{
@@ -153,7 +153,7 @@ impl<'a> Replay<'a> {
         loop {
             if done == logs.len() {
                 let bytes = kept.timeline.read().bytes + self.database.memory_bytes();
-                if bytes > cache_bytes(BLOCK_BYTES_MAX)
+                if bytes > BUDGET.cache_bytes(BLOCK_BYTES_MAX)
                     || chain.state().has_guessed()
                     || block.cancel.is_cancelled()
                 {

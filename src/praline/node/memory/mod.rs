@@ -6,9 +6,7 @@ mod system;
 use crate::config::Config;
 use parking_lot::Mutex;
 use praline_replica::environment::MemoryUse;
-use praline_types::memory::{
-    Free, Pressure, User, largest_user, measure_with, set_pressure, set_shares, take_work_peak,
-};
+use praline_types::memory::{BUDGET, Free, Pressure, User};
 use std::{
     collections::VecDeque,
     fs,
@@ -69,7 +67,7 @@ pub(crate) fn is_mapped_out() -> bool {
 /// Lets large requests ask for their memory, in a process that runs this many members.
 pub(crate) fn start_measuring(members: usize) {
     if cfg!(target_os = "linux") {
-        measure_with(measure_free, members);
+        BUDGET.measure_with(measure_free, members);
     }
 }
 
@@ -143,10 +141,10 @@ impl Gauge {
 
     fn measure(&mut self, now: Instant) -> Option<MemoryUse> {
         let mut memory = LIMITS.measure(&read_file)?;
-        memory.largest = Some(largest_user(to_usize(memory.used)));
+        memory.largest = Some(BUDGET.largest_user(to_usize(memory.used)));
 
         // The reserve exists for requests, so they do not count as long as half of it stays free.
-        let slack = (User::Dumps.bytes() as u64).min(LOAD_SLACK_BYTES);
+        let slack = (BUDGET.held_by(User::Dumps) as u64).min(LOAD_SLACK_BYTES);
         let work_bytes = self.recent_work_bytes(now) + slack;
         let reserve = memory.limit - memory.usable();
         memory.used = memory.used.saturating_sub(work_bytes.min(reserve / 2));
@@ -166,7 +164,8 @@ impl Gauge {
 
     fn recent_work_bytes(&mut self, now: Instant) -> u64 {
         self.work_peaks.retain(|(at, _)| now - *at < WORK_LINGERS);
-        self.work_peaks.push_back((now, take_work_peak() as u64));
+        self.work_peaks
+            .push_back((now, BUDGET.take_work_peak() as u64));
         let peaks = self.work_peaks.iter().map(|(_, bytes)| *bytes);
         peaks.fold(0, u64::max)
     }
@@ -181,9 +180,9 @@ impl Gauge {
         };
         let is_short = memory.warning().is_some();
         let trace_bytes = if is_short { 0 } else { usize::MAX };
-        set_shares(to_usize(cache_percent), trace_bytes);
+        BUDGET.set_shares(to_usize(cache_percent), trace_bytes);
 
-        set_pressure(if is_short {
+        BUDGET.set_pressure(if is_short {
             Pressure::High
         } else if memory.limit.saturating_sub(memory.used) < RELAXED_BYTES {
             Pressure::Low

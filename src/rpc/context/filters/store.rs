@@ -20,7 +20,7 @@ use praline_chain::block::BlockRecord;
 use praline_replica::{api::ChainEvent, branch::Watcher};
 use praline_types::{
     Reservation,
-    memory::{Holding, User, kept_bytes},
+    memory::{BUDGET, Holding, User},
 };
 use std::{
     collections::{BTreeMap, HashMap, VecDeque, btree_map::Entry},
@@ -282,7 +282,7 @@ struct Total {
 impl Default for Total {
     fn default() -> Self {
         Self {
-            memory: Holding::new(User::Filters),
+            memory: BUDGET.holding(User::Filters),
             stores: 0,
         }
     }
@@ -335,7 +335,7 @@ impl Store {
 
     /// Drops the filters with the oldest events, until there is room for `added` bytes or other stores have to make it.
     pub(super) fn make_room(&mut self, added: usize) {
-        let bytes_max = kept_bytes(self.bytes_max);
+        let bytes_max = BUDGET.kept_bytes(self.bytes_max);
         let loss = if bytes_max < self.bytes_max {
             Loss::Memory
         } else {

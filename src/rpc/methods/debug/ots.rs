@@ -32,7 +32,7 @@ use praline_chain::{
     state::StateRead,
     view::View,
 };
-use praline_types::memory::check_held;
+use praline_types::memory::BUDGET;
 use std::{ops::RangeInclusive, sync::Arc};
 
 pub(super) const METHODS: &[Method] = methods![
@@ -253,7 +253,7 @@ impl Search {
             if bytes > server.response_bytes {
                 return Err(too_large(server.response_bytes));
             }
-            check_held(bytes)?;
+            BUDGET.check_held(bytes)?;
             found.push((block, indexes));
         }
         Ok((found, false))

@@ -26,7 +26,7 @@ use praline_replica::{
     api::WriteError,
     load::{LoadError, load_dump, merge_dump},
 };
-use praline_types::memory::{MemoryReservation, User};
+use praline_types::memory::{BUDGET, User};
 pub(crate) use read::parse as parse_dump;
 use std::{io, sync::Arc};
 
@@ -41,13 +41,13 @@ const COMPRESSION: Compression = Compression::new(2);
 /// Creates a dump; `true` adds the state after every block.
 async fn dump_state(call: Call, historical: Option<bool>) -> RpcResult {
     let historical = historical.unwrap_or_default();
-    let limit = call.node.limits.response_bytes;
-    let blocks_max = call.node.limits.dump_blocks(call.group());
+    let limit = call.node.limits().response_bytes;
+    let blocks_max = call.node.limits().dump_blocks(call.group());
     let view = call.view().await?;
     let host = Arc::clone(&call.node.host);
     let cancel = call.cancel_flag().clone();
     // The dump is worth more than its traces, so they get half of the time.
-    let mut for_traces = call.node.limits.clone();
+    let mut for_traces = call.node.limits().clone();
     for_traces.run /= 2;
     let work = move || {
         let chain = view.chain();
@@ -74,7 +74,7 @@ async fn dump_state(call: Call, historical: Option<bool>) -> RpcResult {
             .and_then(|()| Ok(out.out.finish()?.bytes));
         match written {
             Ok(bytes) => {
-                let _memory = MemoryReservation::of(User::Responses, 2 * bytes.len())?;
+                let _memory = BUDGET.reserve(User::Responses, 2 * bytes.len())?;
                 Ok(Json::data(bytes))
             }
             Err(DumpError::Write(error)) if error.kind() == io::ErrorKind::OutOfMemory => {
@@ -121,8 +121,8 @@ impl<W: io::Write> io::Write for Cancellable<W> {
 
 /// Loads compressed or plain JSON in hex.
 async fn load_state(call: Call, bytes: Bytes) -> RpcResult {
-    let text_limit = call.node.limits.dump_bytes(call.group());
-    let memory_limit = call.node.limits.dump_memory_bytes(call.group());
+    let text_limit = call.node.limits().dump_bytes(call.group());
+    let memory_limit = call.node.limits().dump_memory_bytes(call.group());
     let chain = call.backend.local();
     let work = move || read::read(&bytes, &chain, text_limit, memory_limit);
     let (dump, _memory) = call.run(work).await?;

@@ -13,7 +13,7 @@ use praline_chain::{
     command::{Command, Extension, Intent},
     mocks::{Mock, MockChange, mocks_at},
 };
-use praline_types::memory::check_held;
+use praline_types::memory::BUDGET;
 
 pub(super) const METHODS: &[Method] = methods![
     cheat "anvil_mockCall" | "hardhat_mockCall" => mock_call;
@@ -52,7 +52,7 @@ async fn clear(call: Call, address: Option<Address>) -> RpcResult {
 
 /// Returns `[{address, dataPrefix, data, reverts}]`, of one address or of all.
 async fn list(call: Call, address: Option<Address>) -> RpcResult {
-    let (chain, limit) = (call.chain().await?, call.node.limits.response_bytes);
+    let (chain, limit) = (call.chain().await?, call.node.limits().response_bytes);
     call.run(move || {
         let (mut all, mut bytes) = (Vec::new(), 0);
         for address in address.map_or_else(|| chain.mocked_addresses(), |address| vec![address]) {
@@ -64,7 +64,7 @@ async fn list(call: Call, address: Option<Address>) -> RpcResult {
             if bytes > limit {
                 return Err(too_large(limit));
             }
-            check_held(bytes)?;
+            BUDGET.check_held(bytes)?;
         }
 
         let _memory = reserve_response(bytes, limit)?;

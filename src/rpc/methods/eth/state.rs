@@ -24,7 +24,7 @@ use praline_chain::{
     state::{AccountInfo, AccountProof, StateRead},
     view::{View, ViewError},
 };
-use praline_types::memory::{MemoryReservation, User};
+use praline_types::memory::{BUDGET, User};
 use serde::Deserialize;
 use serde_json::json;
 use std::sync::Arc;
@@ -140,7 +140,11 @@ async fn storage_values(
 ) -> RpcResult {
     match wanted.iter().map(|(_, slots)| slots.len()).sum() {
         0 => return Err(RpcError::invalid_params("empty request")),
-        count => call.node.limits.slots(call.group()).check(count, "slots")?,
+        count => call
+            .node
+            .limits()
+            .slots(call.group())
+            .check(count, "slots")?,
     }
     call.read_state(block, move |state| {
         let mut accounts = Vec::new();
@@ -170,12 +174,12 @@ async fn proof(
 ) -> RpcResult {
     let keys = keys.unwrap_or_default();
     call.node
-        .limits
+        .limits()
         .slots(call.group())
         .check(keys.len(), "slots")?;
     let slots: Vec<U256> = keys.iter().map(|key| key.slot).collect();
     let mut memory =
-        MemoryReservation::of_small_objects(User::Responses, slots.len() * SLOT_PROOF_BYTES)?;
+        BUDGET.reserve_small_objects(User::Responses, slots.len() * SLOT_PROOF_BYTES)?;
     let proof = prove(&call, block, address, slots).await?;
     memory.settle();
 
@@ -186,7 +190,7 @@ async fn proof(
         .sum();
     let mut out = Vec::new();
     let bytes = node_bytes + (keys.len() + 2) * SLOT_FIELDS_BYTES;
-    make_room(&mut out, bytes, call.node.limits.response_bytes)?;
+    make_room(&mut out, bytes, call.node.limits().response_bytes)?;
 
     let account = proof.account.unwrap_or(NO_ACCOUNT);
     Object::write(&mut out, |o| {

@@ -2,7 +2,7 @@
 
 use crate::protocol::{error::RpcError, response::too_large};
 use alloy::primitives::{U256, hex};
-use praline_types::memory::{Shortage, User, grow_buffer};
+use praline_types::memory::{BUDGET, Shortage, User};
 use serde::Serialize;
 use std::io::{self, Write as _};
 
@@ -131,7 +131,8 @@ impl Limited {
         if self.bytes.len() + more > self.limit {
             return Err(io::ErrorKind::OutOfMemory.into());
         }
-        grow_buffer(&mut self.bytes, more, self.limit, self.user)
+        BUDGET
+            .grow_buffer(&mut self.bytes, more, self.limit, self.user)
             .map_err(|shortage| io::Error::new(io::ErrorKind::OutOfMemory, shortage))
     }
 }

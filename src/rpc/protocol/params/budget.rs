@@ -6,7 +6,7 @@ use crate::protocol::{
     limits::{Group, Limit, Limits},
 };
 use praline_types::{
-    memory::{MemoryReservation, User, write_bytes},
+    memory::{BUDGET, MemoryReservation, User},
     parsed_json_bytes,
 };
 use std::{
@@ -117,7 +117,7 @@ pub(crate) fn admit_parameters(
     // Two hex digits make a byte of data. The size of the parsed JSON includes two copies of it.
     let data_bytes = json.len() / 2;
     let parsed_bytes = parsed_json_bytes(json.as_bytes()).min(limit.value);
-    let written_bytes = write_bytes(data_bytes.min(entry_bytes_max()));
+    let written_bytes = BUDGET.write_bytes(data_bytes.min(entry_bytes_max()));
     let bytes = parsed_bytes + written_bytes.max(DATA_COPIES * data_bytes);
-    Ok(Some(MemoryReservation::of(User::Requests, bytes)?))
+    Ok(Some(BUDGET.reserve(User::Requests, bytes)?))
 }

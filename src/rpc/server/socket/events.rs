@@ -14,7 +14,7 @@ use crate::{
     },
 };
 use praline_replica::api::ChainEvent;
-use praline_types::{ByteBudget, Reservation, memory::kept_bytes};
+use praline_types::{ByteBudget, Reservation, memory::BUDGET};
 use std::{collections::VecDeque, pin::pin, sync::Arc, time::Duration};
 use tokio::{
     sync::broadcast::{Receiver, error::RecvError},
@@ -128,7 +128,7 @@ impl Events {
         let block_bytes = event_bytes(&event);
         self.held_bytes += block_bytes;
         // A single block may exceed the limit.
-        if self.held_bytes > kept_bytes(self.bytes_max) && self.held_bytes > block_bytes {
+        if self.held_bytes > BUDGET.kept_bytes(self.bytes_max) && self.held_bytes > block_bytes {
             return Err(Unread);
         }
         let reservation = self.budget.reserve(size_of::<Held>()).ok_or(Unread)?;

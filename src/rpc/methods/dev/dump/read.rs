@@ -8,7 +8,7 @@ use crate::protocol::{
 use flate2::read::GzDecoder;
 use praline_chain::{Chain, dump::Dump};
 use praline_replica::load::LoadError;
-use praline_types::memory::{MemoryReservation, Shortage, User, grow_buffer, reserve_load};
+use praline_types::memory::{BUDGET, MemoryReservation, Shortage, User};
 use std::{
     borrow::Cow,
     io::{self, Read as _},
@@ -52,7 +52,7 @@ pub(super) fn read(
     let (dump, _) = parse(json)?;
 
     // A load that runs out of memory would leave a part of the dump in place of the chain.
-    let reserve_beside = |chain| reserve_load(dump.added_state_bytes(chain), entry_bytes);
+    let reserve_beside = |chain| BUDGET.reserve_load(dump.added_state_bytes(chain), entry_bytes);
     let memory = reserve_beside(None)
         .or_else(|_| reserve_beside(Some(chain)))
         .map_err(does_not_fit)?;
@@ -67,7 +67,8 @@ pub(crate) fn parse(json: Cow<'_, [u8]>) -> Result<(Dump, MemoryReservation), Rp
         usual_objects * USUAL_OBJECT_BYTES + (objects - usual_objects) * OBJECT_BYTES;
     let step_bytes = json.len() / 2 + 2 * object_bytes;
 
-    let mut memory = MemoryReservation::of_small_objects(User::Dumps, json.len() + object_bytes)
+    let mut memory = BUDGET
+        .reserve_small_objects(User::Dumps, json.len() + object_bytes)
         .map_err(does_not_fit)?;
     let dump = Dump::parse(&json).map_err(LoadError::from)?;
     drop(json);
@@ -135,7 +136,9 @@ fn decompressed(bytes: &[u8], limit: Limit) -> Result<Cow<'_, [u8]>, RpcError> {
     let room = if length > limit.value {
         Err(too_large())
     } else {
-        grow_buffer(&mut json.bytes, length, length, User::Dumps).map_err(does_not_fit)
+        BUDGET
+            .grow_buffer(&mut json.bytes, length, length, User::Dumps)
+            .map_err(does_not_fit)
     };
     if let Err(refusal) = room {
         // A truncated dump ends with arbitrary bytes.
