@@ -50,6 +50,8 @@ pub struct Check {
     pub values: Vec<CheckedValue>,
     /// Whether a limit has left out values.
     pub is_truncated: bool,
+    /// The index of the frame that has the statement.
+    pub(crate) frame: usize,
 }
 
 impl Check {
@@ -96,6 +98,8 @@ pub struct CheckedValue {
     pub name: String,
     /// The value for a reader.
     pub text: String,
+    /// A number in its unit, or as a distance in time.
+    pub readable: Option<String>,
     /// The value as the stack holds it.
     pub word: U256,
     pub origin: Origin,
@@ -105,36 +109,13 @@ pub struct CheckedValue {
     pub is_input: bool,
 }
 
-/// How a [`Check`] is shown. That type is released, so it cannot get these fields.
-#[derive(Clone, Debug, Default)]
-pub struct Presentation {
-    /// The index of the frame that has the statement.
-    pub(crate) frame: usize,
-    readable: Vec<(String, U256, String)>,
-}
-
-impl Presentation {
-    /// Returns a number in its unit, or as a distance in time.
-    pub fn readable(&self, value: &CheckedValue) -> Option<&str> {
-        let found = self
-            .readable
-            .iter()
-            .rfind(|(name, word, _)| *name == value.name && *word == value.word);
-        found.map(|(.., text)| text.as_str())
-    }
-
-    fn set_readable(&mut self, value: &CheckedValue, text: Option<String>) {
-        self.readable
-            .extend(text.map(|text| (value.name.clone(), value.word, text)));
-    }
-}
-
 impl CheckedValue {
     /// Creates a value that is no operand of an instruction.
     fn fact(name: &str, word: U256, text: String, note: &str) -> Self {
         Self {
             name: crate::printable(name),
             text,
+            readable: None,
             word,
             origin: Origin::Computed,
             note: crate::printable(note),
@@ -222,25 +203,26 @@ impl fmt::Debug for Surroundings<'_, '_> {
 /// The frames down to the one in which a failure began, with their contracts.
 pub(crate) type Callers<'a> = [(&'a Frame, Option<&'a Compiled>)];
 
+/// Writes lines that follow a frame of a stack trace. Each begins with its line break.
 impl fmt::Display for Check {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.write(f, &Presentation::default())
+        let heading = self.statement.as_deref().unwrap_or("the last check used:");
+        write!(f, "\n    {heading}")?;
+        self.write_values(f)
     }
 }
 
 impl Check {
-    /// Writes lines that follow a frame of a stack trace. Each begins with its line break.
-    pub(crate) fn write(&self, f: &mut fmt::Formatter<'_>, shown: &Presentation) -> fmt::Result {
-        let heading = self.statement.as_deref().unwrap_or("the last check used:");
-        write!(f, "\n    {heading}")?;
-        self.write_values(f, shown)
+    /// Takes the units from an earlier explanation of the same failure.
+    pub fn take_units(&mut self, earlier: &Self) {
+        for value in &mut self.values {
+            let mut same = earlier.values.iter();
+            let same = same.find(|other| other.name == value.name && other.word == value.word);
+            value.readable = same.and_then(|other| other.readable.clone());
+        }
     }
 
-    pub(crate) fn write_values(
-        &self,
-        f: &mut fmt::Formatter<'_>,
-        shown: &Presentation,
-    ) -> fmt::Result {
+    pub(crate) fn write_values(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let indented = |value: &CheckedValue| {
             format!("{}{}", if value.is_input { "  " } else { "" }, value.name)
         };
@@ -255,8 +237,9 @@ impl Check {
         for value in &self.values {
             let (name, CheckedValue { text, note, .. }) = (indented(value), value);
             let comma = if note.is_empty() { "" } else { ", " };
-            let readable = shown
-                .readable(value)
+            let readable = value
+                .readable
+                .as_ref()
                 .map_or_default(|text| format!(" ({text})"));
             write!(f, "\n      {name:width$}  {text}{readable}{comma}{note}")?;
         }

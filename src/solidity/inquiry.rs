@@ -165,7 +165,7 @@ impl<'a, 'n> Inquiry<'a, 'n> {
                     .as_ref()
                     .map(|operations| operations.account);
                 trace.named_cause = Some(truncated(names.cause_text(&trace.cause, account)));
-                trace.set_check(check::shortage(callers, &trace.cause, names));
+                trace.check = check::shortage(callers, &trace.cause, names);
 
                 let cause = trace.cause.clone();
                 if trace.check.is_none()
@@ -199,16 +199,16 @@ impl<'a, 'n> Inquiry<'a, 'n> {
         depth: usize,
         trace: &mut StackTrace,
     ) {
-        trace.set_check(findings.check);
+        trace.check = findings.check.or(trace.check.take());
         trace.enclosed_by.extend(
             findings
                 .enclosing
                 .into_iter()
-                .map(|listed| Branch::new(None, listed)),
+                .map(|check| Branch { place: None, check }),
         );
-        for (span, listed) in findings.choices {
-            let place = self.place_of(run, span.as_ref());
-            trace.decided_by.push(Branch::new(Some(place), listed));
+        for (span, check) in findings.choices {
+            let place = Some(self.place_of(run, span.as_ref()));
+            trace.decided_by.push(Branch { place, check });
         }
         if depth >= CAUSES_MAX {
             return;

@@ -1,10 +1,6 @@
 //! Defines a Solidity stack trace, and its text.
 
-use crate::{
-    Cause,
-    check::{Check, Presentation},
-    outline::Source,
-};
+use crate::{Cause, check::Check, outline::Source};
 use alloy::primitives::{Address, Bytes};
 use std::fmt;
 
@@ -27,8 +23,6 @@ pub struct StackTrace {
     pub frames: Vec<StackFrame>,
     /// The values that decided the failure, if they were asked for.
     pub check: Option<Check>,
-    /// How the check is shown.
-    pub presentation: Presentation,
     /// The cause with the names of accounts and the units of amounts, if values were asked for.
     pub named_cause: Option<String>,
     /// The inner calls whose failures have led to this one, each with its headline.
@@ -54,18 +48,6 @@ pub struct Branch {
     pub place: Option<String>,
     /// Its condition, with the values.
     pub check: Check,
-    /// How those values are shown.
-    pub presentation: Presentation,
-}
-
-impl Branch {
-    pub(crate) fn new(place: Option<String>, (check, presentation): (Check, Presentation)) -> Self {
-        Self {
-            place,
-            check,
-            presentation,
-        }
-    }
 }
 
 /// Writes lines that each begin with their line break.
@@ -82,7 +64,7 @@ impl fmt::Display for Branch {
                 write!(f, "\n    decided by {place}\n    {statement}")?;
             }
         }
-        self.check.write_values(f, &self.presentation)
+        self.check.write_values(f)
     }
 }
 
@@ -140,7 +122,6 @@ impl StackTrace {
             data,
             frames,
             check: None,
-            presentation: Presentation::default(),
             named_cause: None,
             caused_by: Vec::new(),
             also_failed: Vec::new(),
@@ -173,17 +154,9 @@ impl StackTrace {
         truncated(self.cause.to_string())
     }
 
-    pub(crate) fn set_check(&mut self, found: Option<(Check, Presentation)>) {
-        if let Some((check, presentation)) = found {
-            self.check = Some(check);
-            self.presentation = presentation;
-        }
-    }
-
     /// Returns the lines of its check.
     pub fn check_text(&self) -> String {
-        let text = |check: &Check| fmt::from_fn(|f| check.write(f, &self.presentation)).to_string();
-        self.check.as_ref().map_or_default(text)
+        self.check.as_ref().map_or_default(Check::to_string)
     }
 
     /// Returns the whole text for a reader, with the check below its frame, and the inner failures.
@@ -238,12 +211,9 @@ impl StackTrace {
     fn lines(&self, cause: String, check: &str, labels: &[String]) -> String {
         let mut lines = vec![truncated(cause)];
         let mut labels = labels.iter();
+        let checked = self.check.as_ref().map_or(0, |check| check.frame);
         for (index, frame) in self.frames.iter().take(PRINTED_FRAMES_MAX).enumerate() {
-            let below = if index == self.presentation.frame {
-                check
-            } else {
-                ""
-            };
+            let below = if index == checked { check } else { "" };
             let is_unknown = frame.contract.is_none() && frame.function.is_none();
             lines.push(match is_unknown.then(|| labels.next()).flatten() {
                 Some(label) if !frame.is_mocked => format!("at {label}{below}"),

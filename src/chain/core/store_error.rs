@@ -22,36 +22,13 @@ pub enum StoreError {
     /// A snapshot from a peer is incomplete or damaged.
     #[error("the snapshot of the chain is damaged ({0}); nothing was changed, request another one")]
     DamagedSnapshot(String),
-    /// A snapshot from a peer cannot be read, or the history is [pruned](StoreError::pruned).
-    #[error("{}", unreadable(.0))]
+    /// A snapshot from a peer cannot be read.
+    #[error("the snapshot of the chain cannot be read: {0}")]
     Snapshot(#[from] io::Error),
-}
-
-fn unreadable(error: &io::Error) -> String {
-    match pruned_in(error) {
-        Some(pruned) => pruned.to_string(),
-        None => format!("the snapshot of the chain cannot be read: {error}"),
-    }
-}
-
-/// The error of a read before the horizon.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("pruned history unavailable: it is kept from block {first_block} on")]
-pub struct Pruned {
-    /// The first block for which the read is possible.
-    pub first_block: u64,
-}
-
-impl StoreError {
-    /// Returns the details if the read failed because its history is pruned.
-    pub fn pruned(&self) -> Option<Pruned> {
-        match self {
-            Self::Snapshot(error) => pruned_in(error),
-            _ => None,
-        }
-    }
-}
-
-fn pruned_in(error: &io::Error) -> Option<Pruned> {
-    error.get_ref()?.downcast_ref().copied()
+    /// The read needs history before the horizon.
+    #[error("pruned history unavailable: it is kept from block {first_block} on")]
+    Pruned {
+        /// The first block for which the read is possible.
+        first_block: u64,
+    },
 }

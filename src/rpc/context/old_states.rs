@@ -10,7 +10,7 @@ use alloy::{
     rpc::types::trace::otterscan::ContractCreator,
 };
 use praline_chain::{
-    archive::Order,
+    archive::{Order, StoreError},
     block::BlockRecord,
     evm::trace::{TraceLimits, otterscan},
     history::blocks,
@@ -32,8 +32,9 @@ fn blocks_of_change(
 ) -> Result<Option<RangeInclusive<u64>>, RpcError> {
     let probe = |number: u64| -> Result<Option<bool>, RpcError> {
         let at = match view.block_and_state(BlockId::from(number)) {
-            Err(ViewError::HeaderNotFound) => return Ok(None),
-            Err(ViewError::Store(error)) if error.pruned().is_some() => return Ok(None),
+            Err(ViewError::HeaderNotFound | ViewError::Store(StoreError::Pruned { .. })) => {
+                return Ok(None);
+            }
             at => at?,
         };
         match at.state.account(address) {

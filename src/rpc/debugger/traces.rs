@@ -9,6 +9,7 @@ use crate::{
 };
 use alloy::{eips::BlockId, primitives::B256};
 use praline_chain::{
+    archive::StoreError,
     block::BlockRecord,
     cancel::CancelFlag,
     evm::trace::{RecordedBlock, Stopwatch, TraceError, TraceLimits, TraceMemory, TracedBlock},
@@ -67,11 +68,11 @@ pub(crate) async fn run_traced<T: Send + 'static>(
     timeout: Option<Duration>,
     run: impl FnOnce(&View, TraceLimits<'_>, &Limits) -> Result<T, RpcError> + Send + 'static,
 ) -> Result<T, RpcError> {
-    let (host, mut limits) = (Arc::clone(&call.node.host), call.node.limits.clone());
+    let (host, mut limits) = (Arc::clone(&call.node.host), call.node.limits().clone());
     limits.call_gas = limits.call_gas.of(call.group());
     let budget = call.memory().traces.clone();
     let (replays, archive) = (
-        Arc::clone(&call.node.replays),
+        Arc::clone(&call.node.debugger.replays),
         Arc::downgrade(call.backend.archive()),
     );
     call.run_on_view(move |view| {
@@ -199,7 +200,7 @@ pub(crate) fn has_state_before(view: &View, block: &BlockRecord) -> Result<bool,
 pub(crate) fn is_absent(error: &StateError) -> bool {
     match error {
         StateError::Unknown(_) => true,
-        StateError::Store(error) => error.pruned().is_some(),
+        StateError::Store(error) => matches!(error, StoreError::Pruned { .. }),
         StateError::Missing(_) => false,
     }
 }

@@ -309,12 +309,6 @@ pub(crate) fn read_as_any_file(text: &[u8]) -> Option<Bundle> {
 }
 
 impl Artifacts {
-    /// Creates the reader of a directory, which may not exist yet. `limit` bounds the size of each file.
-    #[allow(clippy::needless_pass_by_value)] // a released signature
-    pub fn new(root: PathBuf, limit: Limit) -> Self {
-        Self::of(Layout::around(&root), limit)
-    }
-
     fn of(layout: Layout, limit: Limit) -> Self {
         Self {
             layout,

@@ -26,7 +26,7 @@ impl Project {
     }
 
     fn artifacts(&self) -> Artifacts {
-        Artifacts::new(self.0.path().join("out"), DEFAULT_LIMIT)
+        Artifacts::of(Layout::around(&self.0.path().join("out")), DEFAULT_LIMIT)
     }
 }
 
@@ -143,7 +143,10 @@ fn no_other_file_can_be_named() {
             "{path}: {refused:?}"
         );
     }
-    assert_eq!(Artifacts::new(secret, DEFAULT_LIMIT).list(), []);
+    assert_eq!(
+        Artifacts::of(Layout::around(&secret), DEFAULT_LIMIT).list(),
+        []
+    );
 }
 
 #[test]

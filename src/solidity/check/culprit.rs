@@ -4,7 +4,7 @@
 //! decision to fail has depended on it. Having failed earlier is not enough.
 
 use super::{
-    Callers, Check, CheckedValue, Origin, Presentation, Site,
+    Callers, Check, CheckedValue, Origin, Site,
     branches::Decision,
     condition::first_word,
     readable::ether,
@@ -210,14 +210,12 @@ pub(crate) fn shortage(
     callers: &Callers<'_>,
     cause: &Cause,
     names: &Narrative<'_>,
-) -> Option<(Check, Presentation)> {
+) -> Option<Check> {
     let (frame, _) = callers.last()?;
     let outermost = &callers[0].0.invocation;
-    let mut shown = Presentation::default();
-    let mut wei = |name: &str, word: U256| {
-        let value = CheckedValue::fact(name, word, word.to_string(), "");
-        shown.set_readable(&value, ether(word));
-        value
+    let wei = |name: &str, word: U256| CheckedValue {
+        readable: ether(word),
+        ..CheckedValue::fact(name, word, word.to_string(), "")
     };
     let gas = |gas: u64, note| {
         CheckedValue::fact(
@@ -248,11 +246,10 @@ pub(crate) fn shortage(
         None if lacks_gas && outermost.caller.is_some() => vec![gas(outermost.gas, "")],
         None => return None,
     };
-    let check = Check {
+    Some(Check {
         values,
         ..Check::default()
-    };
-    Some((check, shown))
+    })
 }
 
 /// Recognizes the compiler's checks around a call in a code without an artifact: that the called

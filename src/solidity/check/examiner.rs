@@ -1,8 +1,7 @@
 //! Collects what one frame contributes to the explanation of a failure.
 
 use super::{
-    Callers, Check, Presentation, Site, Surroundings, branches, culprit, names, operands, table,
-    terms,
+    Callers, Check, Site, Surroundings, branches, culprit, names, operands, table, terms,
     verdict::{self, Source},
 };
 use crate::code_map::Span;
@@ -12,11 +11,11 @@ use praline_chain::evm::trace::failed_run::Frame;
 #[derive(Default)]
 pub(crate) struct Findings<'a> {
     /// The check that has failed.
-    pub(crate) check: Option<(Check, Presentation)>,
+    pub(crate) check: Option<Check>,
     /// The `if` statements around that check, the innermost first.
-    pub(crate) enclosing: Vec<(Check, Presentation)>,
+    pub(crate) enclosing: Vec<Check>,
     /// The branches that have chosen what it tests, each with its place in the source.
-    pub(crate) choices: Vec<(Option<Span<'a>>, (Check, Presentation))>,
+    pub(crate) choices: Vec<(Option<Span<'a>>, Check)>,
     /// The inner failure that has caused all that.
     pub(crate) culprit: Option<&'a Frame>,
     /// Or else the index of the call that has returned the tested word, and the offset of that
@@ -39,7 +38,7 @@ impl<'a> Examiner<'a, '_, '_> {
         let decision = site.decision();
         let mut findings = Findings {
             culprit: culprit::find(site, decision.as_ref(), self.caught),
-            check: culprit::missing_function(site).map(|check| (check, Presentation::default())),
+            check: culprit::missing_function(site),
             ..Findings::default()
         };
         if findings.check.is_some() {
@@ -53,7 +52,7 @@ impl<'a> Examiner<'a, '_, '_> {
         let terms = &mut terms::Terms::new(site);
         if findings.culprit.is_none() || decision.statement.is_some() {
             let listed = self.list(&decision, &operands::of(site, &decision, terms));
-            findings.check = Some(listed).filter(|(check, _)| !check.values.is_empty());
+            findings.check = Some(listed).filter(|check| !check.values.is_empty());
         }
         if findings.culprit.is_some() || site.panic().is_some() {
             return findings;
@@ -66,13 +65,13 @@ impl<'a> Examiner<'a, '_, '_> {
             }
             let mut listed = self.list(&guard, &all);
             let shown = findings.check.iter().chain(&findings.enclosing);
-            listed.0.leave_out(shown.map(|(check, _)| check));
+            listed.leave_out(shown);
             findings.enclosing.push(listed);
         }
         let source = verdict::behind_jump(site, terms, decision.jump);
         // The check has the jumps of a function that its condition calls among its own.
         if !matches!(source, Some(Source::Jump(jump)) if site.earlier_parts(&decision, true).contains(&jump)
-            && findings.check.as_ref().is_some_and(|(check, _)| check.has_named_value()))
+            && findings.check.as_ref().is_some_and(Check::has_named_value))
         {
             self.follow(source, terms, &mut findings);
         }
@@ -118,7 +117,7 @@ impl<'a> Examiner<'a, '_, '_> {
         };
 
         let listed = self.list(&decision, &operands);
-        if listed.0.has_named_value() {
+        if listed.has_named_value() {
             let span = if decision.statement.is_some() {
                 site.span_of(index)
             } else {
@@ -128,11 +127,7 @@ impl<'a> Examiner<'a, '_, '_> {
         }
     }
 
-    fn list(
-        &self,
-        decision: &branches::Decision<'_>,
-        all: &[operands::Operands],
-    ) -> (Check, Presentation) {
+    fn list(&self, decision: &branches::Decision<'_>, all: &[operands::Operands]) -> Check {
         let names = names::Names::new(&self.site, self.callers, self.surroundings.names);
         let mut table = table::Table::new(&self.site, names, self.surroundings);
         for operands in all {

@@ -1,6 +1,6 @@
 //! Adds a unit, an exponent or a distance in time to numbers that are hard to compare.
 
-use super::{CheckedValue, Origin, Presentation, Site};
+use super::{CheckedValue, Origin, Site};
 use crate::{
     Cause, Narrative, Unit, Value,
     decode::text::{amount, is_amount},
@@ -19,12 +19,7 @@ const DURATIONS: [(u64, &str); 5] = [
 
 /// Annotates the operands of one instruction, and their inputs. Only the two sides of a comparison
 /// are certain to have one unit.
-pub(super) fn annotate(
-    values: &[CheckedValue],
-    shown: &mut Presentation,
-    site: &Site<'_>,
-    names: &Narrative<'_>,
-) {
+pub(super) fn annotate(values: &mut [CheckedValue], site: &Site<'_>, names: &Narrative<'_>) {
     let is_large = |value: &CheckedValue| {
         value.word >= U256::from(SMALL) && value.text.bytes().all(|byte| byte.is_ascii_digit())
     };
@@ -45,7 +40,7 @@ pub(super) fn annotate(
         .any(|value| is_token_amount(value, site, names))
         .then(|| names.decoder.unit(site.operations.account));
 
-    for value in values.iter().filter(|value| is_large(value)) {
+    for value in values.iter_mut().filter(|value| is_large(value)) {
         let specific = match (now, &token) {
             _ if value.word == U256::MAX => Some("max".to_owned()),
             _ if !is_compared(value) => None,
@@ -53,7 +48,7 @@ pub(super) fn annotate(
             _ if is_ether => ether(value.word),
             (_, token) => token.as_ref().and_then(|unit| amount(value.word, unit)),
         };
-        shown.set_readable(value, specific.or_else(|| exponent(&value.text)));
+        value.readable = specific.or_else(|| exponent(&value.text));
     }
 }
 

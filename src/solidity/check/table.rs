@@ -1,7 +1,7 @@
 //! Lists the values of a check under their names, and says where each came from.
 
 use super::{
-    Check, CheckedValue, Origin, Presentation, Site, Surroundings, Writer,
+    Check, CheckedValue, Origin, Site, Surroundings, Writer,
     branches::Decision,
     hashes,
     names::{NUMBER, Named, Names},
@@ -46,7 +46,6 @@ pub(super) struct Table<'a, 'n> {
     names: Names<'a, 'n>,
     visited: HashSet<(usize, U256)>,
     values: Vec<CheckedValue>,
-    presentation: Presentation,
     /// The number of values that the operand in turn may fill the table to.
     limit: usize,
     /// Whether the next values are the inputs of a listed one.
@@ -66,14 +65,13 @@ impl<'a, 'n> Table<'a, 'n> {
             names,
             visited: HashSet::new(),
             values: Vec::new(),
-            presentation: Presentation::default(),
             limit: VALUES_MAX,
             is_input: false,
             is_truncated: false,
         }
     }
 
-    pub(super) fn into_check(mut self, decision: &Decision<'_>) -> (Check, Presentation) {
+    pub(super) fn into_check(mut self, decision: &Decision<'_>) -> Check {
         self.add_returned_false();
         let names = self.surroundings.names;
         let values: Vec<_> = self
@@ -88,14 +86,13 @@ impl<'a, 'n> Table<'a, 'n> {
             .as_ref()
             .zip(self.site.stack.last())
             .is_some_and(|(condition, top)| !condition.is_in(top.function));
-        self.presentation.frame = is_in_caller.into();
 
-        let check = Check {
+        Check {
             statement: decision.statement.clone(),
             values,
             is_truncated: self.is_truncated,
-        };
-        (check, self.presentation)
+            frame: is_in_caller.into(),
+        }
     }
 
     /// Adds the result of the last call if it is `false`, which a list that shows only the call's
@@ -183,8 +180,7 @@ impl<'a, 'n> Table<'a, 'n> {
             self.add_inputs(term, U256::MAX);
         }
         readable::annotate(
-            self.values.get(first..).unwrap_or_default(),
-            &mut self.presentation,
+            self.values.get_mut(first..).unwrap_or_default(),
             self.site,
             self.surroundings.names,
         );
@@ -279,13 +275,11 @@ impl<'a, 'n> Table<'a, 'n> {
                 Some(Writer::Execution)
             };
         }
-        let (text, note) = (
-            crate::printable(&text),
-            crate::printable(&self.note(&named.origin)),
-        );
+        let note = crate::printable(&self.note(&named.origin));
         self.values.push(CheckedValue {
+            readable: None,
             name,
-            text,
+            text: crate::printable(&text),
             word: named.value,
             origin: named.origin,
             note,

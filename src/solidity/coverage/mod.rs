@@ -99,7 +99,7 @@ struct File {
 }
 
 impl File {
-    /// Returns the key of its counts. Members up to 0.3.0 number the nodes without those of assembly.
+    /// Returns the key of its counts, which must equal that of the other members.
     fn key(&self) -> B256 {
         if self.source.flow().has_assembly {
             keccak256(self.hash)

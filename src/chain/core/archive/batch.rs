@@ -117,7 +117,7 @@ impl Batch {
     }
 
     /// Sets a key.
-    #[allow(clippy::needless_pass_by_value)] // a released signature
+    #[allow(clippy::needless_pass_by_value)] // every caller has just encoded the value
     pub fn put(&mut self, table: Table, key: &[u8], value: Vec<u8>) {
         Arc::make_mut(self.table(table)).push(key, Some(&value));
     }

@@ -29,7 +29,7 @@ pub type RemovedBlocks = Vec<Arc<BlockRecord>>;
 impl History for Archive {
     fn block(&self, number: u64) -> Result<Option<Arc<BlockRecord>>, StoreError> {
         match self.block_by_number(number) {
-            Err(error) if error.pruned().is_some() => Ok(None),
+            Err(StoreError::Pruned { .. }) => Ok(None),
             found => found,
         }
     }

@@ -10,11 +10,10 @@ use super::{
 use crate::{
     block::{BlockRecord, HASHES},
     history::History,
-    store_error::Pruned,
 };
 use alloy::primitives::{B256, Bytes};
 use serde::{Deserialize, Serialize};
-use std::{io, sync::Arc};
+use std::sync::Arc;
 
 /// The beginning of a chain's kept history.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -217,8 +216,7 @@ fn check(is_kept: bool, first_block: u64) -> Result<(), StoreError> {
     if is_kept {
         return Ok(());
     }
-    // `StoreError` is released, and has no variant for this.
-    Err(io::Error::other(Pruned { first_block }).into())
+    Err(StoreError::Pruned { first_block })
 }
 
 /// Returns the block with this number, or the first one after a gap.

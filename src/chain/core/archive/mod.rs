@@ -47,7 +47,6 @@ pub(crate) mod tests;
 mod traces;
 mod twins;
 
-pub use crate::store_error::Pruned;
 pub use attic::BRANCH_KEPT_BLOCKS;
 pub use blocks::RemovedBlocks;
 pub use codes::UnusedCodes;

@@ -225,7 +225,7 @@ async fn of_call(call: Call, asked: TracedCall, id: BlockId, tx_index: Option<u6
 async fn of_failure(call: Call, id: FailureId, with_caught: bool) -> RpcResult {
     let (lookup, failure) = (
         call.lookup(),
-        call.node.kept_failures.get(id, &call.caller)?,
+        call.node.debugger.kept_failures.get(id, &call.caller)?,
     );
     let archive = Arc::clone(call.backend.archive());
     run_traced(&call, None, move |view, limits, _| {
@@ -270,7 +270,9 @@ fn with_stack_trace(
             .filter(|it| it.named_cause.is_some())
         {
             trace.named_cause.clone_from(&printed.named_cause);
-            trace.presentation.clone_from(&printed.presentation);
+            if let (Some(check), Some(earlier)) = (&mut trace.check, &printed.check) {
+                check.take_units(earlier);
+            }
             trace.caused_by.clone_from(&printed.caused_by);
             if version.is_none() {
                 trace.check.clone_from(&printed.check);

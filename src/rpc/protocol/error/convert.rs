@@ -169,15 +169,15 @@ impl From<StateError> for RpcError {
 
 impl From<StoreError> for RpcError {
     fn from(error: StoreError) -> Self {
-        match error.pruned() {
-            Some(pruned) => {
-                let data = serde_json::json!({"oldestBlock": format!("{:#x}", pruned.first_block)});
+        match error {
+            StoreError::Pruned { first_block } => {
+                let data = serde_json::json!({"oldestBlock": format!("{first_block:#x}")});
                 // The message is geth's.
                 let message = "pruned history unavailable";
                 Self::with_data(access_list::PRUNED_HISTORY, message, data)
             }
-            None if matches!(error, StoreError::Stale) => Self::limit_exceeded(error.to_string()),
-            None => Self::internal(error.to_string()),
+            StoreError::Stale => Self::limit_exceeded(error.to_string()),
+            _ => Self::internal(error.to_string()),
         }
     }
 }

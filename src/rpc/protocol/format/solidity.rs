@@ -4,7 +4,7 @@ use super::{Json, List, Object, write_text};
 use alloy::primitives::B256;
 use praline_solidity::{
     Artifact, Branch, Listed, Location, Sources, StackFrame, StackTrace,
-    check::{Check, CheckedValue, Origin, Presentation, Writer},
+    check::{Check, CheckedValue, Origin, Writer},
 };
 
 /// The advice below a failure in a forked contract without sources.
@@ -76,7 +76,7 @@ fn trace_fields(o: &mut Object<'_>, trace: &StackTrace) {
     o.data("data", &trace.data);
     if let Some(check) = &trace.check {
         o.object("check", |o| {
-            check_fields(o, &trace.check_text(), check, &trace.presentation);
+            check_fields(o, &trace.check_text(), check);
         });
     }
     branch_list(o, "enclosedBy", &trace.enclosed_by);
@@ -112,29 +112,27 @@ fn branch_list(o: &mut Object<'_>, key: &str, branches: &[Branch]) {
                 if let Some(place) = &branch.place {
                     o.text("place", place);
                 }
-                check_fields(o, &branch.to_string(), &branch.check, &branch.presentation);
+                check_fields(o, &branch.to_string(), &branch.check);
             });
         }
     });
 }
 
-fn check_fields(o: &mut Object<'_>, text: &str, check: &Check, shown: &Presentation) {
+fn check_fields(o: &mut Object<'_>, text: &str, check: &Check) {
     o.text("text", text.trim_start_matches('\n'));
     text_or_null(o, "statement", check.statement.as_deref());
     o.bool("truncated", check.is_truncated);
     o.list("values", |list| {
         for value in &check.values {
-            Object::write(list.next(), |o| {
-                value_fields(o, value, shown.readable(value));
-            });
+            Object::write(list.next(), |o| value_fields(o, value));
         }
     });
 }
 
-fn value_fields(o: &mut Object<'_>, value: &CheckedValue, readable: Option<&str>) {
+fn value_fields(o: &mut Object<'_>, value: &CheckedValue) {
     o.text("name", &value.name);
     o.text("value", &value.text);
-    if let Some(readable) = readable {
+    if let Some(readable) = &value.readable {
         o.text("readable", readable);
     }
     o.data("word", B256::from(value.word));

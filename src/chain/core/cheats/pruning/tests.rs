@@ -84,7 +84,9 @@ fn rows(node: &TestNode, table: Table) -> usize {
 /// Returns the first block that the error of a pruned read names.
 fn pruned<T>(result: Result<T, ViewError>) -> Option<u64> {
     match result {
-        Err(ViewError::Store(error)) => Some(error.pruned().unwrap().first_block),
+        Err(ViewError::Store(crate::archive::StoreError::Pruned { first_block })) => {
+            Some(first_block)
+        }
         Err(error) => panic!("{error}"),
         Ok(_) => None,
     }
