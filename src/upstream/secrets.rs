@@ -25,7 +25,12 @@ pub(crate) fn headers(url: &UpstreamUrl, lines: &[String]) -> Option<HeaderMap> 
 
 /// Encodes the user of a URL (RFC 7617).
 fn basic(user: &str) -> String {
-    BASE64_STANDARD.encode(percent_decode_str(user).collect::<Vec<u8>>())
+    let mut credentials: Vec<u8> = percent_decode_str(user).collect();
+    // A URL drops the colon before an empty password.
+    if !user.contains(':') {
+        credentials.push(b':');
+    }
+    BASE64_STANDARD.encode(credentials)
 }
 
 /// Texts that no message may contain, in lower case, the longest first.

@@ -6,6 +6,7 @@ use crate::{
     node::offline::{compact::compact, replay::StoppedNode},
     telemetry::{Format, Printer, Target},
 };
+use bytesize::ByteSize;
 use clap::Args;
 use serde_json::json;
 use std::path::PathBuf;
@@ -44,7 +45,7 @@ pub(super) fn run(flags: CompactFlags, printer: &Printer) -> Result<(), CliError
             let line = json!({"event": "compacted", "path": dir, "bytesBefore": sizes.before, "bytesAfter": sizes.after});
             line.to_string()
         } else {
-            let (before, after) = (mebibytes(sizes.before), mebibytes(sizes.after));
+            let (before, after) = (ByteSize(sizes.before), ByteSize(sizes.after));
             format!("Compacted `{}` from {before} to {after}", dir.display())
         };
         printer.print(Target::Stdout, text);
@@ -52,15 +53,10 @@ pub(super) fn run(flags: CompactFlags, printer: &Printer) -> Result<(), CliError
             printer.warning(&format!(
                 "only {} of disk space are left at `{}`. A start first stores the log's newest entries in the chain; \
                  if it fails for lack of space, free some, or move the directory to a larger disk",
-                mebibytes(free),
+                ByteSize(free),
                 dir.display()
             ));
         }
     }
     Ok(())
-}
-
-fn mebibytes(bytes: u64) -> String {
-    let tenths = (bytes * 10) >> 20;
-    format!("{}.{} MiB", tenths / 10, tenths % 10)
 }

@@ -11,7 +11,7 @@ use praline_chain::{ForkChoices, spec::Hardfork};
 use praline_replica::upstream::ForkTarget;
 use praline_upstream::{BadUrl, CacheUse, Options, UpstreamUrl};
 use serde::Deserialize;
-use std::{env, path::PathBuf, str::FromStr, time::Duration};
+use std::{path::PathBuf, str::FromStr, time::Duration};
 
 /// The section of the file.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -309,12 +309,5 @@ impl From<ForkSection> for ForkConfig {
 
 /// Returns the directory for cached upstream state: `praline/forks` among the user's caches.
 fn usual_cache() -> Option<PathBuf> {
-    let absolute = |name: &str| {
-        let path = env::var_os(name).map(PathBuf::from);
-        path.filter(|path| path.is_absolute())
-    };
-    let caches = absolute("XDG_CACHE_HOME")
-        .or_else(|| absolute("HOME").map(|home| home.join(".cache")))
-        .or_else(|| absolute("LOCALAPPDATA"))?;
-    Some(caches.join("praline").join("forks"))
+    Some(super::user_dir("XDG_CACHE_HOME", &[".cache"])?.join("forks"))
 }

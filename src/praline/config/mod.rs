@@ -369,6 +369,19 @@ impl Config {
     }
 }
 
+/// Returns Praline's directory below the one that a variable names, which is `in_home` by default.
+/// On Windows, libraries choose other paths than those in which wallets' heights already are.
+pub(crate) fn user_dir(variable: &str, in_home: &[&str]) -> Option<PathBuf> {
+    let absolute = |name| {
+        let path = std::env::var_os(name).map(PathBuf::from);
+        path.filter(|path| path.is_absolute())
+    };
+    let base = absolute(variable)
+        .or_else(|| Some(absolute("HOME")?.join(PathBuf::from_iter(in_home))))
+        .or_else(|| absolute("LOCALAPPDATA"))?;
+    Some(base.join("praline"))
+}
+
 /// Returns this machine's host name, also without its domain and as mDNS announces it.
 fn machine_names() -> Vec<String> {
     let Ok(full) = whoami::hostname() else {

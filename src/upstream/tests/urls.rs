@@ -20,6 +20,21 @@ fn a_url_shows_no_secret() {
     assert_eq!(url.for_http(), "http://[::1]:8545/");
     assert_eq!("mainnet".parse::<UpstreamUrl>(), Err(BadUrl::Scheme));
     assert_eq!("http://:1".parse::<UpstreamUrl>(), Err(BadUrl::Host));
+    assert_eq!("https:///canary".parse::<UpstreamUrl>(), Err(BadUrl::Host));
+    assert_eq!("localhost:8545".parse::<UpstreamUrl>(), Err(BadUrl::Scheme));
+}
+
+#[test]
+fn a_user_arrives_as_it_was_given() {
+    let url: UpstreamUrl = "wss://eth.example".parse().unwrap();
+    for (name, password, header) in [
+        ("me", "", "Basic bWU6"),
+        ("", "key", "Basic OmtleQ=="),
+        ("m%41", "p@:/", "Basic bSU0MTpwQDov"),
+    ] {
+        let headers = crate::secrets::headers(&url.clone().with_user(name, password), &[]);
+        assert_eq!(headers.unwrap()["authorization"], header);
+    }
 }
 
 #[test]

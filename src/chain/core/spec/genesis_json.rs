@@ -3,8 +3,8 @@
 
 use super::{GenesisAccount, GenesisFileError};
 use alloy::primitives::{Address, B256, U256};
-use serde::de::{DeserializeOwned, Error as _};
-use serde_json::{Deserializer, Map, Value};
+use serde::de::{Deserialize as _, DeserializeOwned, Error as _};
+use serde_json::{Deserializer, Map, Value, value::RawValue};
 use std::{collections::BTreeMap, fmt::Display};
 
 type Read<T> = Result<T, GenesisFileError>;
@@ -48,11 +48,13 @@ impl GenesisJson {
                 "it begins with a comment, which JSON does not allow; remove it",
             ));
         }
-        let text = with_long_numbers_quoted(text);
-        match Deserializer::from_str(&text).into_iter::<Value>().next() {
-            Some(Ok(Value::Object(keys))) => Ok(Self(keys)),
+        match Deserializer::from_str(text).into_iter::<Value>().next() {
+            Some(Ok(Value::Object(mut keys))) => {
+                restore_long_numbers(&mut keys, text)?;
+                Ok(Self(keys))
+            }
             Some(Ok(_)) => Err(refusal("it is not a JSON object")),
-            Some(Err(error)) => Err(with_hint(error, &text)),
+            Some(Err(error)) => Err(with_hint(error, text)),
             None => Err(refusal("it is empty")),
         }
     }
@@ -277,19 +279,19 @@ fn with_hint(error: serde_json::Error, text: &str) -> GenesisFileError {
     error.into()
 }
 
-/// Puts quotes around whole numbers above `u64`. geth reads them exactly, and `serde_json` as floating point.
-fn with_long_numbers_quoted(json: &str) -> String {
-    let mut out = String::with_capacity(json.len());
-    for piece in json.split_inclusive([':', ',', '}']) {
-        let number = piece.trim_end_matches([',', '}']).trim();
-        let is_long =
-            number.parse::<u64>().is_err() && number.bytes().all(|byte| byte.is_ascii_digit());
-        let follows_key = || out.trim_end_matches(':').trim_end().ends_with('"');
-        if is_long && !number.is_empty() && follows_key() {
-            out.push_str(&piece.replacen(number, &format!("\"{number}\""), 1));
-        } else {
-            out.push_str(piece);
+/// Replaces the whole numbers above `u64` in an object by their digits in its text. geth reads
+/// them exactly, and `serde_json` as floating point.
+fn restore_long_numbers(keys: &mut Map<String, Value>, text: &str) -> serde_json::Result<()> {
+    let texts = BTreeMap::<String, &RawValue>::deserialize(&mut Deserializer::from_str(text))?;
+    for (name, raw) in texts {
+        let text = raw.get();
+        match keys.get_mut(&name) {
+            Some(Value::Object(inner)) => restore_long_numbers(inner, text)?,
+            Some(value) if value.is_f64() && text.bytes().all(|byte| byte.is_ascii_digit()) => {
+                *value = text.into();
+            }
+            _ => {}
         }
     }
-    out
+    Ok(())
 }

@@ -17,12 +17,5 @@ pub(crate) mod user_file;
 
 /// Returns the directory in which the program keeps what it remembers for the user.
 pub(crate) fn user_state_dir() -> Option<std::path::PathBuf> {
-    let absolute = |name: &str| {
-        let path = std::env::var_os(name).map(std::path::PathBuf::from);
-        path.filter(|path| path.is_absolute())
-    };
-    let state = absolute("XDG_STATE_HOME")
-        .or_else(|| absolute("HOME").map(|home| home.join(".local").join("state")))
-        .or_else(|| absolute("LOCALAPPDATA"))?;
-    Some(state.join("praline"))
+    crate::config::user_dir("XDG_STATE_HOME", &[".local", "state"])
 }
