@@ -31,8 +31,8 @@ impl UpstreamUrl {
         format!("{scheme}://{}{}", self.authority(), self.target())
     }
 
-    /// Returns the whole URL.
-    pub(crate) fn with_secrets(&self) -> String {
+    /// Returns the whole URL, which no message may show.
+    pub fn with_secrets(&self) -> String {
         let whole = self.url.as_str();
         let end = whole.len() - usize::from(self.target() == "/");
         whole[..end].to_owned()

@@ -164,7 +164,7 @@ fn cluster_configs(run: &RunBrowser, relay: SocketAddr) -> Result<ClusterConfigs
     let mut cluster = json!({
         "configId": settings.config_id,
         "settings": json!(public_settings).to_string(),
-        "rpc": json!(config.server.settings()).to_string(),
+        "rpc": json!(config.tab_rpc_settings()).to_string(),
         "relay": format!("ws://localhost:{}", relay.port()),
         "tabs": public_tabs,
     });

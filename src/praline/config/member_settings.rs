@@ -3,6 +3,7 @@
 use super::Config;
 use praline_consensus::ConsensusConfig;
 use praline_replica::{MemberSettings, chains::ChainSettings};
+use praline_rpc::RpcSettings;
 use praline_types::MemberId;
 
 /// The number of log entries that a node without peers keeps before a checkpoint, for `praline replay`.
@@ -64,6 +65,20 @@ impl Config {
         settings.keeps_wallets = false;
         settings.chains = None;
         settings
+    }
+
+    /// Returns the settings of a tab's methods. A tab has no port, and only its page calls it.
+    pub(crate) fn tab_rpc_settings(&self) -> RpcSettings {
+        let all = self.server.settings();
+        RpcSettings {
+            limits: all.limits,
+            cheats: all.cheats,
+            allows_faults: all.allows_faults,
+            like: all.like,
+            errors: all.errors,
+            failures: all.failures,
+            ..RpcSettings::default()
+        }
     }
 
     /// Returns whether the main chain allows for clients that remember an earlier one.

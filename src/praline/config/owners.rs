@@ -79,17 +79,27 @@ const OWNERS: &[(&str, Owner, &str)] = &[
 
 /// Returns whether a key has its effect in a tab, or on the process that serves the tabs.
 fn tabs_follow(table: &str, name: &str) -> bool {
-    match (table, name) {
-        ("chain", "any_chain_id" | "geth_limits" | "lock_accounts")
-        | ("mining", "share_timestamps") => false,
-        ("cluster", _) => name.ends_with("_ms"),
-        ("server", "cheats" | "allow_faults")
-        | ("storage", "snapshot_interval_entries")
-        | (
-            "chain" | "mining" | "accounts" | "account" | "member" | "peers" | "display"
-            | "process",
-            _,
-        ) => true,
+    match table {
+        "chain" => !matches!(name, "any_chain_id" | "lock_accounts"),
+        "cluster" => {
+            name.ends_with("_ms") || matches!(name, "reads" | "bootstrap_majority" | "founders")
+        }
+        "server" => !matches!(
+            name,
+            "allow_origin"
+                | "allow_remote_admin"
+                | "allowed_hosts"
+                | "anonymous"
+                | "branches"
+                | "cors"
+                | "host"
+                | "ipc"
+                | "page"
+                | "rpc_endpoint"
+                | "websockets"
+        ),
+        "storage" => name == "snapshot_interval_entries",
+        "mining" | "accounts" | "account" | "member" | "peers" | "display" | "process" => true,
         _ => false,
     }
 }
@@ -169,7 +179,7 @@ impl Config {
             !value.is_null() || (name == names::KEEP_BLOCKS && written.contains(name))
         });
         config.mentioned.extend(others);
-        let mut funded = spec::newly_funded(&self.rules(), &asked);
+        let mut funded = spec::changed_balances(&self.rules(), &asked);
         funded.retain(|(address, _)| self.funded.contains(address));
         if !funded.is_empty() {
             config

@@ -1,5 +1,6 @@
 #![allow(clippy::unwrap_used, clippy::too_many_lines)]
 
+mod effects;
 mod keys;
 
 use super::*;

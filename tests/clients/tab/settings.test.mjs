@@ -14,7 +14,7 @@ let cluster;
 before(async () => {
   const text = readFileSync(join(root, 'chain-config/browser.toml'), 'utf8');
   const path = join(folder, 'tabs.toml');
-  writeFileSync(path, text.replace('[server]', '[server]\ncheats = false\nbatch_calls_max = 5'));
+  writeFileSync(path, text.replace('[server]', '[server]\ncheats = false\nkv_entries_max = 1\nwebsockets = false'));
   cluster = await TabCluster.start(['--config', path], { cwd: folder });
 });
 
@@ -23,12 +23,14 @@ after(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-test('tabs refuse cheats if the config forbids them', async () => {
+test('tabs follow the ban of cheats and the limits of the config', async () => {
   const [tab] = await cluster.openAll();
   await assert.rejects(rpc(tab, 'anvil_mine'), /anvil_mine does not exist/);
   assert.equal(await rpc(tab, 'eth_blockNumber'), '0x0');
+  await rpc(tab, 'cluster_push', ['first', 1]);
+  await assert.rejects(rpc(tab, 'cluster_push', ['second', 2]), /kv_entries_max/);
 });
 
 test('the server names exactly the settings that tabs do not follow', async () => {
-  await cluster.server.until(/tabs do not: `server\.batch_calls_max`$/gm, 1);
+  await cluster.server.until(/tabs do not: `server\.websockets`$/gm, 1);
 });

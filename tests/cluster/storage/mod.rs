@@ -3,6 +3,7 @@
 mod backup;
 mod chain_spec;
 mod dumps;
+mod every_key;
 mod identity;
 mod imitated;
 mod pruning;

@@ -134,11 +134,9 @@ pub fn follow_building(spec: &mut ChainSpec, asked: &ChainSpec) {
 /// Returns the cheats that follow a reset, which restores the chain's first settings.
 pub fn after_reset(first: &ChainSpec, asked: &ChainSpec) -> Vec<Cheat> {
     let mut cheats = setting_changes(first, asked);
-    let accounts = account_changes(&addresses(first), asked, &mut cheats);
-    for (address, balance) in accounts.into_iter().chain(newly_funded(first, asked)) {
-        if !first.genesis.alloc.contains_key(&address) {
-            cheats.push(Cheat::SetBalance { address, balance });
-        }
+    account_changes(&addresses(first), asked, &mut cheats);
+    for (address, balance) in changed_balances(first, asked) {
+        cheats.push(Cheat::SetBalance { address, balance });
     }
     cheats
 }
@@ -259,6 +257,21 @@ pub fn account_changes(
         funded.extend(account.map(|account| (address, account.balance)));
     }
     funded
+}
+
+/// Returns the addresses that begin with another balance in `asked`, with that balance.
+pub fn changed_balances(first: &ChainSpec, asked: &ChainSpec) -> Vec<(Address, U256)> {
+    let before = |address| {
+        first
+            .genesis
+            .alloc
+            .get(address)
+            .map(|account| account.balance)
+    };
+    (asked.genesis.alloc.iter())
+        .filter(|(address, account)| before(*address) != Some(account.balance))
+        .map(|(address, account)| (*address, account.balance))
+        .collect()
 }
 
 /// Returns the addresses without keys that only `asked` funds, with their balances.
