@@ -1,8 +1,5 @@
-//! Defines what a member is built from: its settings, and the parts that its host provides.
+//! Defines the settings from which a member is built.
 
-use crate::{
-    certificate::collect::Sign, environment::Environment, siblings::Siblings, upstream::Upstream,
-};
 use alloy::primitives::B256;
 use praline_chain::{
     limits::NodeLimits,
@@ -48,41 +45,14 @@ pub struct MemberSettings {
     pub limits: Arc<NodeLimits>,
     /// Whether the main chain allows for clients that remember an earlier one.
     pub keeps_wallets: bool,
+    /// The indexes of the dev accounts that are locked on each new chain, and after each reset.
+    pub locked_accounts: Vec<usize>,
     /// The history that this member keeps as the leader, if that is not the cluster's setting.
     #[serde(skip)]
     pub keep: Option<KeepHistory>,
     /// `None` if the member only applies the entries of named chains, and does not serve them.
     #[serde(skip)]
     pub chains: Option<ChainSettings>,
-}
-
-/// What a member gets from the program that runs it.
-#[derive(Clone, derive_more::Debug)]
-#[debug("MemberParts")]
-pub struct MemberParts {
-    /// The clock, randomness and tasks.
-    pub environment: Arc<dyn Environment>,
-    /// Signs certificates with the member's key, which the replica never holds.
-    pub sign: Option<Sign>,
-    /// The connection to the network that the main chain may fork.
-    pub upstream: Option<Arc<dyn Upstream>>,
-    /// The networks that named chains may fork, by name.
-    pub networks: BTreeMap<String, Arc<dyn Upstream>>,
-    /// The members of this process, which share equal states and read without a change of task.
-    pub siblings: Option<Siblings>,
-}
-
-impl MemberParts {
-    /// Returns the parts of a member without a key, networks or siblings.
-    pub fn new(environment: Arc<dyn Environment>) -> Self {
-        Self {
-            environment,
-            sign: None,
-            upstream: None,
-            networks: BTreeMap::new(),
-            siblings: None,
-        }
-    }
 }
 
 impl MemberSettings {
@@ -99,6 +69,7 @@ impl MemberSettings {
             reads: Reads::default(),
             limits: Arc::default(),
             keeps_wallets: false,
+            locked_accounts: Vec::new(),
             keep: None,
             chains: None,
         }

@@ -29,6 +29,7 @@ mod message;
 pub mod observer;
 mod outcomes;
 mod pace;
+mod parts;
 pub mod peers;
 mod policy;
 mod producer;
@@ -48,11 +49,12 @@ pub mod upstream;
 
 pub use applier::Applier;
 pub use certificate::collect::{CertificateError, Sign};
-pub use config::{MemberParts, MemberSettings, Reads};
+pub use config::{MemberSettings, Reads};
 pub use log::raft::RaftLog;
 pub use members::follow::MembersChange;
 #[cfg(any(test, feature = "fuzzing"))]
 pub use message::fuzz_messages;
+pub use parts::MemberParts;
 pub use producer::MINE_COUNT_MAX;
 pub use shared::{EventHook, EventSink};
 pub use siblings::Siblings;

@@ -47,6 +47,7 @@ impl Config {
             reads: self.cluster.reads,
             limits: self.server.node_limits(),
             keeps_wallets: self.cluster.keep_wallets,
+            locked_accounts: self.locked_accounts.clone(),
             keep: None,
             chains: Some(chains),
         }
@@ -63,6 +64,7 @@ impl Config {
         // A tab keeps its blocks, and a later start without this habit could not execute them.
         settings.local.habits.accepts_any_chain_id = false;
         settings.keeps_wallets = false;
+        settings.locked_accounts.clear();
         settings.chains = None;
         settings
     }

@@ -163,6 +163,7 @@ pub(crate) struct Config {
     /// Timing of the consensus.
     pub(crate) timing: Timing,
     /// The other keys of `[cluster]`, for [`Config::member_settings`].
+    #[debug(skip)]
     cluster: file::ClusterSection,
     /// The upstream network of a new chain.
     pub(crate) fork: ForkConfig,

@@ -142,6 +142,9 @@ impl Prepared {
         }
         self.shared.policy.change(|sources| {
             sources.keep = settings.keep;
+            sources
+                .locked_accounts
+                .clone_from(&settings.locked_accounts);
             sources.chains = chains;
         });
     }

@@ -15,8 +15,8 @@ use super::{
 use crate::{
     Applier, EventSink, Prepared, Replica, StartError,
     api::ChainEvent,
-    config::MemberParts,
     environment::{BranchEnvironment, Environment},
+    parts::MemberParts,
     shared::Shared,
     start::{Beside, Inner, load_or_begin},
     upstream::Upstream,

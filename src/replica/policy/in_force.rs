@@ -35,6 +35,17 @@ pub(crate) struct InForce {
     is_logged: bool,
 }
 
+/// Returns the cheats that lead from the chain's first settings to those in force.
+fn after_reset(sources: &Sources, asked: &ChainSpec) -> Vec<Cheat> {
+    let mut cheats = spec::after_reset(&sources.first, asked);
+    let indexes = sources.locked_accounts.iter();
+    for account in indexes.filter_map(|index| asked.accounts.get(*index)) {
+        let address = account.address;
+        cheats.push(Cheat::LockAccount { address });
+    }
+    cheats
+}
+
 impl InForce {
     pub(super) fn of(sources: &Sources) -> Self {
         let logged = &sources.logged;
@@ -94,7 +105,7 @@ impl InForce {
                 .or(store_bytes_max)
                 .unwrap_or(CHAINS_DISK_BYTES_DEFAULT),
             may_delete,
-            after_reset: spec::after_reset(&sources.first, &asked),
+            after_reset: after_reset(sources, &asked),
             asked,
             adopted: (undeclared.is_none() && policy.is_complete())
                 .then(|| Arc::new(Adopted::of(&policy))),

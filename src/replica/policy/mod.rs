@@ -30,6 +30,8 @@ pub(crate) struct Sources {
     pub(crate) private_keys: Option<Keys>,
     /// See [`MemberSettings::keep`](crate::MemberSettings::keep).
     pub(crate) keep: Option<KeepHistory>,
+    /// See [`MemberSettings::locked_accounts`](crate::MemberSettings::locked_accounts).
+    pub(crate) locked_accounts: Vec<usize>,
     /// The member's own settings for named chains, and the defaults of the cluster's.
     pub(crate) chains: ChainSettings,
 }
@@ -58,6 +60,7 @@ impl ChainPolicy {
             own: None,
             private_keys: None,
             keep: None,
+            locked_accounts: Vec::new(),
             chains: ChainSettings::default(),
         };
         Self {

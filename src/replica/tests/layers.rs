@@ -23,6 +23,7 @@ const LAYERS: [&[&str]; 6] = [
         "applier",
         "failure_watch",
         "observer",
+        "parts",
         "peers",
         "shared",
         "siblings",

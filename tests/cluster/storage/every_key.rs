@@ -26,12 +26,16 @@ struct Row {
 }
 
 fn rows() -> BTreeMap<String, Row> {
-    toml::from_str(include_str!("every_key.toml")).unwrap()
+    toml::from_str(&read("tests/cluster/storage/every_key.toml")).unwrap()
+}
+
+fn read(path: &str) -> String {
+    fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(path)).unwrap()
 }
 
 /// Returns whether the manual's table says that such a named chain does not take a key.
 fn is_left_out(key: &str, kind: &str) -> bool {
-    let manual = include_str!("../../../docs/chains.md");
+    let manual = read("docs/chains.md");
     let mut rows = manual.lines().filter(|line| line.starts_with('|'));
     rows.any(|row| {
         let applies = row.starts_with("| every chain ") || row.starts_with(&format!("| {kind} "));
@@ -96,7 +100,9 @@ impl Row {
         if let Some(refusal) = &self.refusal {
             write_config(dir, &edited);
             let said = refused_start(dir, &["--config=lab.toml", "--data-dir=data"]).await;
-            assert!(said.contains(refusal), "{key}: {said}");
+            if !said.contains(refusal) {
+                problems.push(format!("{key}, refused: {said}"));
+            }
             return problems;
         }
         let mut node = start(dir, &edited, "--data-dir=data").await;
@@ -104,7 +110,7 @@ impl Row {
             node.ask("anvil_reset", json!([])).await;
         }
         check(&node, "stored", "/", true).await;
-        node.ask("chain_create", json!(["later"])).await;
+        node.ask("chain_create", json!([{"name": "later"}])).await;
         let takes_it = !is_left_out(key, "an on-demand chain");
         check(&node, "named after the edit", "/chain/later", takes_it).await;
         let side = Connection::open(([127, 0, 0, 1], node.port).into()).await;

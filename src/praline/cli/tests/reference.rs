@@ -309,7 +309,7 @@ fn the_listed_values_are_the_defaults() {
         config.fork.options.choices.unapplied = None;
         // The defaults of these limits are the cluster's, so a config does not have them.
         config.chains = crate::config::chains::ChainsConfig::default();
-        format!("{config:?}")
+        format!("{config:?} {:?}", config.member_settings(1))
     };
     let defaults = effective("");
     let (mut count, mut wrong) = (0, Vec::new());

@@ -2,14 +2,15 @@
 //! it. The compiler reports a field of the config that nothing reads.
 
 use super::*;
+use praline_upstream::{Options, UpstreamUrl};
 use serde_json::json;
 
 /// Keys that need a value of their own, or other keys beside them. All others take the first of
 /// [`USUAL_VALUES`] that they accept.
 const SAMPLES: &str = r#"
 account.address = "0x1212121212121212121212121212121212121212"; account.balance_ether = 1
-account.balance_ether = 1; account.mnemonic_index = 0
-account.mnemonic_index = 3; account.balance_ether = 1
+account.balance_ether = 1; account.mnemonic_index = 12
+account.mnemonic_index = 12; account.balance_ether = 1
 account.private_key = "0x1212121212121212121212121212121212121212121212121212121212121212"; account.balance_ether = 1
 accounts.check_mnemonic = false; accounts.mnemonic = "any text"
 accounts.derivation_path = "m/1/"
@@ -27,6 +28,7 @@ chain.genesis_file = GENESIS
 chain.hardfork = "london"
 chain.lock_accounts = true; server.like = "ganache"
 chain.network = "optimism"
+chain.pool_balance_checks = false
 chain.unlocked = ["0x1212121212121212121212121212121212121212"]
 chains.NAME.chain.hardfork = "london"
 chains.NAME.fork.block = 7; chains.NAME.fork.network = "base"
@@ -43,6 +45,7 @@ fork.transaction = "0x1212121212121212121212121212121212121212121212121212121212
 fork.url_file = URL_FILE
 fork.username = "me"; fork.url = "https://eth.example"
 measure.coverage_include = ["tests"]
+mining.automine = false
 mining.instamine = "strict"
 mining.order = "fifo"
 peers.host = "0.0.0.0"
@@ -82,14 +85,12 @@ fn config_with(lines: &[&str], dir: &Path) -> Option<Config> {
     parse(&text).ok()
 }
 
-/// Returns all that a start can see of a config. `Debug` hides the secrets of URLs.
-fn seen_natively(config: &Config) -> String {
-    let url = config
-        .fork
-        .urls
-        .first()
-        .map(praline_upstream::UpstreamUrl::with_secrets);
-    format!("{config:?} {url:?} {:?}", config.declaration().mentioned)
+/// Returns all that a start can see of a config. `Debug` hides what concerns a fork's provider.
+fn seen_natively(config: &Config) -> (String, &[UpstreamUrl], &Options) {
+    let settings = config.member_settings(1);
+    let logged = config.declaration().mentioned;
+    let text = format!("{config:?} {settings:?} {logged:?}");
+    (text, &config.fork.urls, &config.fork.options)
 }
 
 fn seen_by_tabs(config: &Config) -> serde_json::Value {
@@ -105,8 +106,9 @@ fn every_key_changes_the_config_and_reaches_a_tab_or_is_named() {
     fs::write(dir.join("url"), "https://eth.example").unwrap();
     let names = include_str!("../../../../tests/surface.txt").lines();
     let keys = names.filter_map(|name| name.strip_prefix("key "));
-    // No member can be written without all of its keys.
-    let keys: Vec<&str> = keys.filter(|key| !key.starts_with("member.")).collect();
+    // No member can be written without all of its keys, and the relay is a part of its address.
+    let is_of_member = |key: &str| key.starts_with("member.") || key == "peers.relay";
+    let keys: Vec<&str> = keys.filter(|key| !is_of_member(key)).collect();
     assert!(keys.len() > 200, "{keys:?}");
 
     let mut problems = Vec::new();
