@@ -3,6 +3,7 @@
 //! *Invariant.* This layer does not depend on methods or transports, and only passes the URLs on.
 
 pub(crate) mod access;
+pub(crate) mod address_search;
 pub(crate) mod attempt;
 pub(crate) mod call;
 pub(crate) mod caller;

@@ -62,6 +62,7 @@ pub(crate) struct Node {
     /// The threads for blocking work, and the quotas of callers.
     pub(crate) workers: Workers,
     pub(crate) debugger: Debugger,
+    pub(crate) addresses: Arc<super::address_search::KeptAddresses>,
     /// The recent events, for the sockets of gateways.
     pub(crate) journal: Journal,
     /// The last signed transactions whose hashes this member has returned, the newest first.
@@ -113,6 +114,7 @@ impl Node {
             #[cfg(feature = "server")]
             metrics: None,
             acknowledged: parking_lot::Mutex::default(),
+            addresses: Arc::default(),
             wallets: super::wallets::Wallets::default(),
             page_origin: std::sync::OnceLock::new(),
             gateway_port: None,

@@ -68,7 +68,7 @@ macro_rules! table {
             bundle_calls: usize, bundle_calls_max: NonZeroU32 = 1_000, [1, 1, 1];
             /// Calls, simulations and proofs: Transactions of a block that a request passes as a parameter.
             block_transactions: usize, block_transactions_max: NonZeroU32 = 50_000, [1, 1, 1];
-            /// Traces and debugging: Blocks in `trace_filter`, or blocks with transactions in a search of Otterscan.
+            /// Traces and debugging: Blocks in `trace_filter`, or blocks that one search of Otterscan executes.
             trace_filter_blocks: u64, trace_filter_blocks_max: NonZeroU32 = 10_000, [1, 1, 1];
             /// Calls, simulations and proofs: Blocks in `eth_feeHistory`. As in geth, a longer range is shortened, and
             /// `oldestBlock` shows where the result begins.

@@ -91,17 +91,15 @@ pub fn error(
     })
 }
 
-/// Returns the indices of the transactions with an account as sender or recipient of any frame.
-pub fn transactions_with(
+/// Returns the senders and recipients of all frames, each once per transaction and with its index.
+pub fn addresses(
     block: &TracedBlock<'_>,
-    address: Address,
     limits: TraceLimits<'_>,
-) -> Result<Vec<usize>, TraceError> {
+) -> Result<Vec<(Address, usize)>, TraceError> {
     let mut found = Vec::new();
     for_each_transaction(block, limits, |index, recorder| {
-        if recorder.involves(address) {
-            found.push(index);
-        }
+        let addresses = recorder.addresses().into_iter();
+        found.extend(addresses.map(|address| (address, index)));
     })?;
     Ok(found)
 }

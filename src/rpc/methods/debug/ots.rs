@@ -1,20 +1,20 @@
 //! `ots_*`: the methods of the block explorer Otterscan (API level 8: `docs/custom-jsonrpc.md`).
 //!
-//! There is no index of addresses. A search executes blocks again, at most
+//! A search for an address executes the blocks that no earlier search has executed, at most
 //! [`Limits::trace_filter_blocks`](crate::protocol::limits::Limits) in one request.
 
 use crate::{
     context::{
+        address_search::{AddressSearch, SearchEnd},
         call::{Call, RpcResult},
         old_states::{creations, transaction_of_nonce},
     },
-    debugger::traces::{Tolerance, run_traced, trace_calls, with_calls},
+    debugger::traces::{run_traced, trace_calls},
     methods::table::{Method, methods},
     protocol::{
         block_size::{block_bytes, json_bytes},
         error::RpcError,
         format::{self, Json, List, Object, TransactionPage, TransactionPosition},
-        limits::Limits,
         params::{Argument, Number},
         response::{reserve_response, too_large},
     },
@@ -25,15 +25,10 @@ use alloy::{
 };
 use alloy_evm::block::calc;
 use praline_chain::{
-    archive::Order,
-    block::BlockRecord,
-    evm::trace::{TraceLimits, otterscan},
-    history::blocks,
-    state::StateRead,
-    view::View,
+    archive::Order, block::BlockRecord, evm::trace::otterscan, state::StateRead, view::View,
 };
 use praline_types::memory::BUDGET;
-use std::{ops::RangeInclusive, sync::Arc};
+use std::{ops::ControlFlow, sync::Arc};
 
 pub(super) const METHODS: &[Method] = methods![
     read "ots_getApiLevel" => api_level;
@@ -202,51 +197,36 @@ async fn contract_creator(call: Call, address: Address) -> RpcResult {
     .await
 }
 
-/// A search for transactions with an address.
-struct Search {
+/// Collects whole blocks next to the block `from`, until the page has enough transactions.
+async fn search(
+    call: &Call,
     address: Address,
+    from: u64,
+    order: Order,
     page_size: usize,
-}
-
-impl Search {
-    /// Collects whole blocks, in the given order, until the page has enough transactions. Returns the page, and whether
-    /// more follow.
-    fn run(
-        &self,
-        view: &View,
-        (numbers, order): (RangeInclusive<u64>, Order),
-        limits: TraceLimits<'_>,
-        server: &Limits,
-    ) -> Result<(Vec<BlockMatches>, bool), RpcError> {
-        let (mut found, mut count, mut executed) = (Vec::new(), 0, 0);
+) -> RpcResult {
+    let kept = Arc::clone(&call.node.addresses);
+    run_traced(call, None, move |view, limits, server| {
+        let head = view.chain().head().header.number;
+        let first = view.chain().spec().genesis.number + 1;
+        let numbers = match order {
+            Order::Descending => first..=from.checked_sub(1).map_or(head, |last| last.min(head)),
+            Order::Ascending => first.max(from.saturating_add(1))..=head,
+        };
+        let search = AddressSearch {
+            address,
+            order,
+            view,
+            kept: &kept,
+            limits,
+            executions_left: server.trace_filter_blocks,
+        };
+        let mut found = Vec::new();
+        let mut count = 0;
         let mut bytes = 0;
-        for stored in blocks(&**view.archive(), numbers, order) {
-            // Reading through the view aborts the search if the client has disconnected.
-            let Some(block) = view.block(BlockId::from(stored?.header.number))? else {
-                continue;
-            };
-            if block.transactions.is_empty() {
-                continue;
-            }
-            executed += 1;
-            if executed > server.trace_filter_blocks {
-                return Err(RpcError::server(format!(
-                    "the search stopped after {} blocks with transactions (`server.trace_filter_blocks_max`); start it nearer to the transactions",
-                    server.trace_filter_blocks
-                )));
-            }
-            let indexes = with_calls(
-                view,
-                &block,
-                Tolerance::Limits,
-                |traced| otterscan::transactions_with(traced, self.address, limits),
-                |recorded| recorded.transactions_with(self.address, limits),
-            )?;
-            if indexes.is_empty() {
-                continue;
-            }
-            if count >= self.page_size {
-                return Ok((found, true));
+        let end = search.run(numbers, |block, indexes| {
+            if count >= page_size {
+                return Ok(ControlFlow::Break(()));
             }
             count += indexes.len();
             bytes += block_bytes(&block);
@@ -255,9 +235,22 @@ impl Search {
             }
             BUDGET.check_held(bytes)?;
             found.push((block, indexes));
+            Ok(ControlFlow::Continue(()))
+        })?;
+        // A client continues at the last transaction of a page, so an empty one would end its search.
+        if end == SearchEnd::Limit && found.is_empty() {
+            return Err(RpcError::server(format!(
+                "the search stopped after {} blocks with transactions (`server.trace_filter_blocks_max`); repeat it to search further",
+                server.trace_filter_blocks
+            )));
         }
-        Ok((found, false))
-    }
+        let is_complete = end == SearchEnd::Complete;
+        match order {
+            Order::Descending => page(view, found, from == 0, is_complete),
+            Order::Ascending => page(view, found, is_complete, from == 0),
+        }
+    })
+    .await
 }
 
 /// A block, with the indexes of its matching transactions.
@@ -300,16 +293,7 @@ async fn search_before(
     Number(from): Number<u64>,
     Number(page_size): Number<usize>,
 ) -> RpcResult {
-    let search = Search { address, page_size };
-    run_traced(&call, None, move |view, limits, server| {
-        let head = view.chain().head().header.number;
-        let first = view.chain().spec().genesis.number + 1;
-        let last = from.checked_sub(1).map_or(head, |last| last.min(head));
-        let numbers = (first..=last, Order::Descending);
-        let (found, has_more) = search.run(view, numbers, limits, server)?;
-        page(view, found, from == 0, !has_more)
-    })
-    .await
+    search(&call, address, from, Order::Descending, page_size).await
 }
 
 /// Returns transactions after a block; with 0, the oldest ones.
@@ -319,14 +303,5 @@ async fn search_after(
     Number(from): Number<u64>,
     Number(page_size): Number<usize>,
 ) -> RpcResult {
-    let search = Search { address, page_size };
-    run_traced(&call, None, move |view, limits, server| {
-        let head = view.chain().head().header.number;
-        let first = view.chain().spec().genesis.number + 1;
-        let start = first.max(from.saturating_add(1));
-        let numbers = (start..=head, Order::Ascending);
-        let (found, has_more) = search.run(view, numbers, limits, server)?;
-        page(view, found, !has_more, from == 0)
-    })
-    .await
+    search(&call, address, from, Order::Ascending, page_size).await
 }

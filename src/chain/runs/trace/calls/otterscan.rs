@@ -1,8 +1,9 @@
 //! Lists and searches frames for Otterscan.
 
-use super::{CallRecorder, Frame};
+use super::CallRecorder;
 use alloy::primitives::{Address, Bytes, U256};
 use serde::Serialize;
+use std::collections::BTreeSet;
 
 /// A frame in Otterscan's list.
 #[derive(Serialize)]
@@ -45,10 +46,13 @@ impl CallRecorder {
         serde_json::to_string(&entries)
     }
 
-    /// Returns whether the account is sender or recipient of any frame.
-    pub(in super::super) fn involves(&self, address: Address) -> bool {
-        let is_in = |frame: &Frame| frame.from == address || frame.to == Some(address);
-        self.frames.iter().any(is_in)
+    /// Returns the senders and recipients of all frames.
+    pub(in super::super) fn addresses(&self) -> BTreeSet<Address> {
+        let ends = self
+            .frames
+            .iter()
+            .flat_map(|frame| [Some(frame.from), frame.to]);
+        ends.flatten().collect()
     }
 
     /// Returns the sender of the successful creation of a contract.

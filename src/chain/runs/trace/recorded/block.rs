@@ -304,22 +304,16 @@ impl<'a> RecordedBlock<'a> {
         Ok(reverted.map_or_default(|top| top.output))
     }
 
-    /// Returns the indices of the transactions with an account as sender or recipient of any frame.
-    pub fn transactions_with(
-        &self,
-        address: Address,
-        limits: TraceLimits<'_>,
-    ) -> Result<Vec<usize>, TraceError> {
+    /// Returns the senders and recipients of all frames, each once per transaction and with its index.
+    pub fn addresses(&self, limits: TraceLimits<'_>) -> Result<Vec<(Address, usize)>, TraceError> {
         let mut found = Vec::new();
         for (index, trace) in self.traces.iter().enumerate() {
             // Without a trace, the logs still show some of the called contracts.
             let receipt = self.block.receipts.get(index).filter(|_| trace.is_none());
             let logs = receipt.map_or(&[][..], |record| record.receipt.logs());
-            if self.frames_of(index, limits)?.involves(address)
-                || logs.iter().any(|log| log.address == address)
-            {
-                found.push(index);
-            }
+            let mut addresses = self.frames_of(index, limits)?.addresses();
+            addresses.extend(logs.iter().map(|log| log.address));
+            found.extend(addresses.into_iter().map(|address| (address, index)));
         }
         Ok(found)
     }
