@@ -235,6 +235,19 @@ impl std::fmt::Debug for Decoder<'_> {
 }
 
 impl Compiled {
+    /// Returns the members of the enums in the contract's sources, by their names in an ABI. A name
+    /// that two different enums share has no members.
+    pub fn enums(&self) -> std::collections::BTreeMap<String, Vec<&str>> {
+        let mut enums = std::collections::BTreeMap::new();
+        for (name, members) in crate::types::NamedTypes::of(self).enums() {
+            let known: &mut Vec<&str> = enums.entry(name).or_insert_with(|| members.to_vec());
+            if known != members {
+                known.clear();
+            }
+        }
+        enums
+    }
+
     /// Returns the path and the text of each source that the code was compiled from, by the paths of stack traces.
     pub fn source_texts(&self) -> impl Iterator<Item = (&str, &str)> {
         (self.sources()).map(|source| (source.path.as_str(), source.text.as_str()))

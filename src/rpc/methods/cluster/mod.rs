@@ -7,6 +7,7 @@ mod dev_keys;
 mod faults;
 mod import;
 mod members;
+mod parse;
 mod raft;
 mod restart;
 mod settings;
@@ -24,6 +25,7 @@ pub(super) static TABLES: &[&[Method]] = &[
     faults::METHODS,
     import::METHODS,
     members::METHODS,
+    parse::METHODS,
     raft::METHODS,
     restart::METHODS,
     settings::METHODS,

@@ -25,6 +25,7 @@ async fn settings(call: Call) -> RpcResult {
         });
         number_or_null(o, "forkChainId", network);
         number_or_null(o, "forkBlockNumber", base.map(|base| base.header.number));
+        o.number("genesisNumber", chain.spec().genesis.number);
         o.bool("automine", settings.automine);
         o.number("intervalMiningMs", settings.interval_mining_ms);
         o.text(

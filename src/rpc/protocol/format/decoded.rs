@@ -39,6 +39,7 @@ pub(crate) fn artifact(contract: &Compiled, with_sources: bool) -> Json {
         }
         // A layout has only texts as keys, and writing to a Vec cannot fail.
         let _ = serde_json::to_writer(o.key("layout"), contract.layout());
+        let _ = serde_json::to_writer(o.key("enums"), &contract.enums());
         let mut sources: Vec<_> = contract.source_texts().collect();
         sources.sort_by_key(|(path, _)| Some(*path) != contract.source.as_deref());
         // Files without code still declare base contracts and types, on which the storage layout depends.
