@@ -11,8 +11,10 @@ use crate::{
         params::Anything,
     },
 };
-use praline_chain::command::{Outcome, Write};
+use praline_chain::command::{EntryInfo, Outcome, Write};
+use praline_replica::api::ChainEvent;
 use std::cmp::Reverse;
+use tokio::sync::broadcast::{Receiver, error::TryRecvError};
 
 pub(super) const METHODS: &[Method] = methods![
     cheat "cluster_push" => push;
@@ -27,13 +29,40 @@ const RECENT_BYTES_MAX: usize = 64 << 10;
 
 /// Stores any JSON value under a key, and returns the new entry as `cluster_get` does.
 async fn push(call: Call, key: String, value: Option<Anything>) -> RpcResult {
+    let value = value.map_or_else(|| "null".to_owned(), |value| value.0);
     let write = Write::KvPut {
         key: key.clone(),
-        value: value.map_or_else(|| "null".to_owned(), |value| value.0),
+        value: value.clone(),
     };
-    match call.write(write).await? {
-        Outcome::KvPut { .. } => get(call, key).await,
-        outcome => Err(unexpected(&outcome)),
+    // Another push may replace the key's entry before this one reads it.
+    let events = call.events.subscribe();
+    let index = match call.write(write).await? {
+        Outcome::KvPut { index } => index,
+        outcome => return Err(unexpected(&outcome)),
+    };
+    let stored = call.backend.local().kv_entry(&key).map(|note| note.entry);
+    let entry = stored
+        .filter(|entry| entry.index == index)
+        .or_else(|| find_entry(events, index));
+    Ok(Json::object(|o| {
+        if let Some(entry) = &entry {
+            entry_fields(o, entry);
+        } else {
+            o.number("index", index);
+        }
+        o.key("value").extend_from_slice(value.as_bytes());
+        o.number("committedIndex", call.backend.status().commit_index);
+    }))
+}
+
+/// Finds a log entry among the events that have arrived. That of a repeated write is older.
+fn find_entry(mut events: Receiver<ChainEvent>, index: u64) -> Option<EntryInfo> {
+    loop {
+        match events.try_recv() {
+            Ok(ChainEvent::Entry(entry)) if entry.index == index => return Some(entry),
+            Ok(_) | Err(TryRecvError::Lagged(_)) => {}
+            Err(_) => return None,
+        }
     }
 }
 
