@@ -249,6 +249,7 @@ pub(crate) async fn serve_tabs(
             config: config.clone(),
             data_root: data_root.clone(),
             node: Some(member.member.name.clone()),
+            outlives_kill: true,
             exit_with_stdin,
         };
         Box::pin(run_member(run, printer))

@@ -9,8 +9,6 @@ use crate::{
 
 /// The default config, with three tabs, with published keys.
 const BROWSER_CONFIG: &str = include_str!("../../../chain-config/browser.toml");
-/// The peer port of the first native member.
-const PEER_PORT: u16 = 3001;
 
 pub(super) fn run(flags: &BrowserFlags, printer: &Printer) -> Result<(), CliError> {
     let settings = Settings::default();
@@ -29,7 +27,11 @@ pub(super) fn run(flags: &BrowserFlags, printer: &Printer) -> Result<(), CliErro
             reason: format!("{} of {tabs} members leaves none for a tab", flags.native),
         });
     }
-    config.run_natively(usize::from(flags.native), PEER_PORT, start::DEFAULT_PORT);
+    config.run_natively(
+        usize::from(flags.native),
+        flags.native_peer_port,
+        flags.native_port,
+    );
     if let Some(port) = flags.relay_port {
         config.set_relay_port(port);
     }

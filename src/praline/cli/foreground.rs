@@ -60,6 +60,8 @@ pub(crate) struct MemberRun {
     pub(crate) data_root: PathBuf,
     /// Which member; `None`: the first free one.
     pub(crate) node: Option<String>,
+    /// Whether the process has other work, which a kill of the member must not end.
+    pub(crate) outlives_kill: bool,
     pub(crate) exit_with_stdin: bool,
 }
 
@@ -96,6 +98,7 @@ pub(super) async fn run_cluster(mut run: ClusterRun, printer: &Printer) -> Resul
         nodes,
         &place,
         run.instance.as_deref(),
+        false,
         printer,
         &mut signals,
     )
@@ -121,7 +124,15 @@ pub(crate) async fn run_member(run: MemberRun, printer: &Printer) -> Result<(), 
         .await?;
         let dir = nodes.rows.first().map(|row| run.data_root.join(&row.name));
         let place = dir.map_or(DataPlace::Memory, DataPlace::Kept);
-        serve(nodes, &place, None, printer, &mut signals).await
+        serve(
+            nodes,
+            &place,
+            None,
+            run.outlives_kill,
+            printer,
+            &mut signals,
+        )
+        .await
     };
     match running.await {
         Err(NodeError::Stopped { reason, .. }) if reason == BACKUP_SUPERSEDED => {
@@ -160,6 +171,7 @@ async fn serve(
     mut nodes: Nodes,
     place: &DataPlace,
     instance: Option<&Path>,
+    outlives_kill: bool,
     printer: &Printer,
     signals: &mut Signals,
 ) -> Result<(), NodeError> {
@@ -202,6 +214,9 @@ async fn serve(
         };
         let is_last = nodes.members().is_empty();
         match event {
+            Event::Killed if outlives_kill => printer.text(
+                "The native node was killed, and the tabs carry on. To start it again, restart this command.",
+            ),
             Event::Killed if is_last => std::process::exit(EXIT_KILLED),
             Event::Failed(error) if is_last || place.is_removed() => break Err(error),
             Event::Failed(error) => printer.error(&error.to_string()),

@@ -161,6 +161,7 @@ impl Member {
         } = self;
         let threads = config.process.threads;
         let run = MemberRun {
+            outlives_kill: false,
             mnemonic,
             data_root: data_root(&config),
             config,

@@ -33,9 +33,15 @@ pub(in crate::cli) struct BrowserFlags {
         help_heading = "Cluster"
     )]
     pub(in crate::cli) config: Option<PathBuf>,
-    /// Number of members that run in this process instead of in tabs. Their RPC ports start at 8545
+    /// Number of members that run in this process instead of in tabs
     #[arg(long, value_name = "N", default_value_t = 0, help_heading = "Cluster")]
     pub(in crate::cli) native: u8,
+    /// The RPC port of the first native member
+    #[arg(long, value_name = "PORT", default_value_t = crate::cli::start::DEFAULT_PORT, value_parser = clap::value_parser!(u16).range(1..=65_280), help_heading = "Cluster")]
+    pub(in crate::cli) native_port: u16,
+    /// The peer port of the first native member
+    #[arg(long, value_name = "PORT", default_value_t = 3001, value_parser = clap::value_parser!(u16).range(1..=65_280), help_heading = "Cluster")]
+    pub(in crate::cli) native_peer_port: u16,
     /// IP address on which the page and the relay listen. Anyone who can reach this address can read the keys of the tabs
     #[arg(
         long,
