@@ -1,11 +1,10 @@
 /** Knows the cluster's other chains, searches them, and shows the switch between them. */
 
-import { answers } from './decoder.js';
 import { html } from './draw.js';
 import { grouped, plural } from './format.js';
-import { live } from './parts.js';
+import { live } from './load.js';
 import { place } from './place.js';
-import { call, nodeAt } from './rpc.js';
+import { atAskedNode, call, nodeAt } from './rpc.js';
 
 /**
  * @typedef {object} Chain
@@ -37,7 +36,7 @@ const listed = live(async () => {
 
 /** Returns the chains without the main one, once they are known. They are asked for again with each change of the log. */
 export function chains() {
-  if (!hasNone) listed(answers.version);
+  if (!hasNone) listed();
   return known;
 }
 
@@ -46,7 +45,7 @@ export function chains() {
  *
  * @param {string} [name] none for the main chain
  */
-export const chainUrl = (name) => (name ? `${place.main}/chain/${encodeURIComponent(name)}` : place.main);
+export const chainUrl = (name) => atAskedNode(name ? `${place.main}/chain/${encodeURIComponent(name)}` : place.main);
 
 /** @param {string} path the view that stays open in the other chain */
 export function chainSwitch(path) {

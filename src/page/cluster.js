@@ -21,6 +21,7 @@ export const cluster = {
   faults: [],
   faultsAllowed: false,
   gatewayPort: undefined, // of a gateway in the same process
+  removed: undefined, // the name of the member that served the page, if it is one no longer
   journal: [], // newest first: {at, text, tone}
 };
 
@@ -98,6 +99,7 @@ function settle() {
   cluster.blocked = truth.canWrite ? null : truth.reason;
   cluster.members = truth.members.map((member) => describe(member, views.get(urlOf(member)), truth));
   cluster.leader = cluster.members.find((member) => member.state === 'leader') ?? null;
+  cluster.removed = cluster.leader && !cluster.members.some(({ name }) => name === served?.name) ? served?.name : undefined;
   finish();
 }
 
@@ -135,16 +137,21 @@ const isWell = ({ state }) => state === 'leader' || state === 'follower' || stat
 function finish() {
   const well = cluster.members.filter((member) => isWell(member) && member.head && !member.reporter);
   const own = cluster.members.find((member) => member.url === home);
-  via.url = !own || isWell(own) ? home : (well.find((member) => member === cluster.leader) ?? well[0] ?? own).url;
+  const serves = own ? isWell(own) : !cluster.removed;
+  via.url = serves ? home : ((well.find((member) => member === cluster.leader) ?? well[0])?.url ?? home);
   keepJournal();
   listeners.forEach((listener) => listener());
   redraw();
 }
 
+/** Names the chaos URL, branch or chain of this page, if the node no longer has it. */
+export const deletedPlace = () => via.isDeleted && (place.chaos ? `Chaos URL ${place.chaos}` : place.branch ? `Branch ${place.branch}` : place.chain && `Chain ${place.chain}`);
+
 /** Describes the current service of the cluster for clients. */
 export function verdict(namedChains = 0) {
   const { members, leader, blocked } = cluster;
   if (via.isRevoked) return { title: 'The token was revoked', detail: 'Open the explorer with a valid token.', tone: 'bad' };
+  if (deletedPlace()) return { title: `${deletedPlace()} is gone`, detail: 'It was deleted, has expired, or has ended with its node.', tone: 'bad' };
   if (!members.length) return { title: 'Connecting to the cluster', detail: '' };
   const voters = members.filter((member) => member.voter);
   const sick = members.filter((member) => !isWell(member));
@@ -182,15 +189,24 @@ export function verdict(namedChains = 0) {
 }
 
 let before = new Map();
+const removed = new Set(); // a member that lags may still list them
 let leaderless; // since when, in milliseconds
 
 function keepJournal() {
   const note = (text, tone) => cluster.journal.unshift({ at: new Date(), text, tone });
-  const words = { down: 'down', cut: 'isolated', paused: 'paused', follower: 'stepped down', learner: 'joined as a learner' };
+  const words = { down: 'down', cut: 'isolated', paused: 'paused', follower: 'stepped down' };
+  for (const { name, voter } of cluster.members) if (before.size && !before.has(name) && !removed.has(name)) note(`${name} joined${voter ? '' : ' as a learner'}`);
+  for (const name of before.keys()) {
+    if (removed.has(name) || cluster.members.some((member) => member.name === name)) continue;
+    removed.add(name);
+    note(`${name} removed`, 'warn');
+  }
   for (const { name, state } of cluster.members) {
     const old = before.get(name);
     if (!old || old === state || state === 'leader') continue;
-    if (state === 'follower' && old !== 'leader') note(`${name} recovered`);
+    // A removal first takes a member's vote, and the members report that at different times.
+    if (state === 'learner' ? isWell({ state: old }) : state === 'follower' && old === 'learner') continue;
+    if (state === 'learner' || (state === 'follower' && old !== 'leader')) note(`${name} recovered`);
     else note(`${name} ${words[state]}`, isWell({ state }) ? '' : 'warn');
   }
   const { leader, term } = cluster;

@@ -5,7 +5,7 @@
 import { redraw } from './draw.js';
 import { call } from './rpc.js';
 
-/** @typedef {{ name: string, type: string, internalType?: string, components?: Param[] }} Param */
+/** @typedef {{ name: string, type: string, internalType?: string, components?: Param[], choices?: string[] }} Param */
 /** @typedef {Param & { value: any }} Argument */
 /** @typedef {{ item: object, done: (answer: any) => void }} Question */
 
@@ -87,12 +87,15 @@ export const answers = { version: 0 };
 
 /** @type {ReturnType<typeof setTimeout> | undefined} */
 let timer;
+let expiredAt = -Infinity;
 
-/** Lets answers be asked for again, when they are next drawn. */
-export function expireAnswers() {
-  timer ??= setTimeout(() => {
-    timer = undefined;
+/** Lets answers be asked for again when they are next drawn, `pauseMs` after the last time. */
+export function expireAnswers(pauseMs = STALE_MS) {
+  clearTimeout(timer);
+  const expire = () => {
+    expiredAt = performance.now();
     answers.version++;
     redraw();
-  }, STALE_MS);
+  };
+  timer = setTimeout(expire, expiredAt + pauseMs - performance.now());
 }

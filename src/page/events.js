@@ -1,10 +1,11 @@
 /** The newest events of a contract, all of them or those of one kind. */
 
 import { topic } from './abi.js';
-import { chain, quantity } from './chain.js';
+import { chain, firstKeptBlock, quantity } from './chain.js';
 import { html, keyed, redraw } from './draw.js';
 import { grouped } from './format.js';
-import { age, blockLink, live, txLink, whenLoaded } from './parts.js';
+import { live } from './load.js';
+import { age, blockLink, txLink, whenLoaded } from './parts.js';
 import { call } from './rpc.js';
 import { logLine } from './trace.js';
 
@@ -29,7 +30,7 @@ export function eventsOf(address) {
   let count = PAGE;
   const found = live(() => {
     const head = Number(chain.blocks[0].number);
-    const end = Math.max(0, head - reach + 1);
+    const end = Math.max(firstKeptBlock(), head - reach + 1);
     return find(address, wanted ? [wanted] : [], count, head, end).then((logs) => ({ logs, end, isFull: logs.length === count }));
   });
   const choose = ({ target }) => {
@@ -50,7 +51,7 @@ export function eventsOf(address) {
         ${logs.length
           ? html`<ol class="logs dated">${logs.map((log) => keyed(log.blockHash + log.logIndex, html`<li><span>${blockLink(log.blockNumber)} ${log.blockTimestamp && age(log.blockTimestamp)}</span>${txLink(log.transactionHash)}<div>${logLine(log)}</div></li>`))}</ol>`
           : html`<p class="quiet">None${end ? ` since block ${grouped(end)}` : ' yet'}.</p>`}
-        ${(isFull || end > 0) && html`<p class="older"><button class="plain" @click=${more(isFull)}>${isFull ? 'Show more' : 'Look further back'}</button></p>`}`)}
+        ${(isFull || end > firstKeptBlock()) && html`<p class="older"><button class="plain" @click=${more(isFull)}>${isFull ? 'Show more' : 'Look further back'}</button></p>`}`)}
     </section>`;
   };
 }

@@ -1,12 +1,11 @@
 /** Shows the mocks of an address, and clears them. */
 
 import { decode, selector } from './abi.js';
-import { answers, expireAnswers } from './decoder.js';
+import { action } from './action.js';
 import { html } from './draw.js';
-import { checksum } from './format.js';
-import { action, listed, live, results, rpcUrl, shown } from './parts.js';
+import { live } from './load.js';
+import { listed, results, shown } from './parts.js';
 import { call } from './rpc.js';
-import { sh } from './shell.js';
 import { reason } from './trace.js';
 
 /** @typedef {{ dataPrefix: string, data: string, reverts: boolean, failure?: object }} Mock */
@@ -26,7 +25,7 @@ export function mocksOf(address) {
     return { ...mock, failure: failures.get(mock.data) };
   };
   const mocks = live(async () => (await call('anvil_mockedCalls', address)).map(withFailure));
-  return () => mocks(answers.version).value ?? [];
+  return () => mocks().value ?? [];
 }
 
 /**
@@ -64,11 +63,10 @@ export function mockList(address, mocks, abi = []) {
   return mocks.length > 0 && html`<section class="mocks">
     <h2>Mocks</h2>
     <ol class="logs">${mocks.map(row)}</ol>
-    ${action(`mocks.${address}`, /** @type {any} */ ({
+    ${action(`mocks.${address}`, {
       words: 'Let these calls reach the contract again',
       verb: 'Clear',
-      run: () => call('anvil_clearMockedCalls', address).then(expireAnswers).then(() => ''),
-      command: () => sh`cast rpc anvil_clearMockedCalls ${checksum(address)} -r ${rpcUrl()}`,
-    }))}
+      plan: () => [{ method: 'anvil_clearMockedCalls', params: [address] }],
+    })}
   </section>`;
 }

@@ -22,6 +22,15 @@ export async function findNumberedBranch(listBranches) {
   if (number && (await listBranches()).some((branch) => branch.name === number)) Object.assign(place, rootsAt(base), { branch: number });
 }
 
+/**
+ * Finds the branch that a chaos URL serves, which its path does not name.
+ *
+ * @param {() => Promise<{ name: string, branch: ?string }[]>} listUrls
+ */
+export async function findBranchOfChaos(listUrls) {
+  if (place.chaos) place.branch = (await listUrls()).find((url) => url.name === place.chaos)?.branch ?? undefined;
+}
+
 /** @param {string} host */
 const isLocal = (host) => /^(localhost|127(\.\d+){3}|0\.0\.0\.0|\[::1?\])$/.test(host);
 

@@ -51,11 +51,16 @@ export function followValues(member) {
     unreadEntries = 0;
 
     isReading = true;
-    // Without a majority the read fails, and the next entry starts another one.
-    await member.request('cluster_recentValues').then(show, () => {});
+    // Without a majority the read fails, and an election adds no entry that would start another.
+    await member.request('cluster_recentValues').then(show, retry);
     isReading = false;
 
     planRead();
+  }
+
+  /** @param {{ data?: { mayHappen?: boolean } }} error */
+  function retry({ data }) {
+    if (data?.mayHappen !== undefined) unreadEntries ||= 1;
   }
 
   /** @param {Pushed[]} values */

@@ -12,7 +12,10 @@
 export const home = location.origin + location.pathname;
 
 /** The node for the page's requests: the one that served it, or another one during an outage. `cluster.js` selects it. */
-export const via = { url: home, isRevoked: false };
+export const via = { url: home, isRevoked: false, isDeleted: false };
+
+/** Moves a URL of the node that served the page to the node that is asked now. */
+export const atAskedNode = (url) => (via.url.startsWith('http') ? new URL(via.url).origin + url.slice(location.origin.length) : url);
 
 const nodes = new Map(); // by address
 
@@ -34,6 +37,12 @@ export class RpcError extends Error {
     this.data = data;
   }
 }
+
+/** The node could not be reached, or its answer was not JSON-RPC. */
+export class NoAnswer extends Error {}
+
+/** Returns whether an error says nothing about its request, only about the cluster's state. */
+export const isOutage = (error) => error instanceof NoAnswer || error.data?.mayHappen !== undefined;
 
 const resultOf = ({ result, error }) => (error ? Promise.reject(new RpcError(error)) : result);
 
@@ -92,13 +101,16 @@ class Port {
   }
 
   async #post(body, timeout) {
+    const { host } = new URL(this.#url);
+    const lost = ({ name }) => Promise.reject(new NoAnswer(`${host} does not answer${name === 'TimeoutError' ? ' in time' : ''}`));
     const response = await fetch(this.#url, {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify(body),
       signal: AbortSignal.timeout(timeout),
-    });
-    if (!response.ok) throw new Error(`${new URL(this.#url).host} answers with status ${response.status}`);
-    return response.json();
+    }).catch(lost);
+    if (this === nodes.get(via.url)) via.isDeleted = response.status === 404;
+    if (!response.ok) throw new NoAnswer(`${host} answers with status ${response.status}`);
+    return response.json().catch(lost);
   }
 }

@@ -1,6 +1,6 @@
 /** Replaced in browser tabs. Nodes with ports have no such functions. */
 
-export const tabs = new Map(); // by the member's name: {href: where its tab is opened, note: `hidden`, `late by 300 ms`, …}
+export const tabs = new Map(); // by the member's name: {href: where its tab is opened, note: `hidden`, `late by 300 ms`, …, restart: if its node has ended}
 
 /** The address of a member in another tab, for `nodeAt`. */
 export const inTab = (name) => `tab:${name}`;

@@ -3,9 +3,9 @@
 import { keccak } from './abi.js';
 import { html } from './draw.js';
 import { plural, short } from './format.js';
+import { fixed } from './load.js';
 import { blockBefore, contractAtBlock } from './moment.js';
 import { findContracts, knownContracts, layoutAt, nameOf } from './names.js';
-import { loading } from './parts.js';
 import { call } from './rpc.js';
 import { digitsOf, lengthAt } from './storage/places.js';
 import { EVERY, shiftsBetween } from './storage/shifts.js';
@@ -79,9 +79,10 @@ export function shiftedValue(upgrade, shift, side) {
   const isNew = side === 'was' && shift.kind === 'replaced';
   if (isNew || key || base || members || place.path.includes(EVERY)) return '–';
   upgrade.slots ??= shiftsOf(upgrade).flatMap(({ was, now }) => [was.slot, now.slot]);
-  upgrade.words ??= loading(wordsBefore(upgrade, upgrade.slots.map(digitsOf)));
-  const before = upgrade.words.value?.[upgrade.slots.indexOf(place.slot)];
-  if (before === undefined) return upgrade.words.error ? '?' : '…';
+  upgrade.words ??= fixed(() => wordsBefore(upgrade, upgrade.slots.map(digitsOf)));
+  const words = upgrade.words();
+  const before = words.value?.[upgrade.slots.indexOf(place.slot)];
+  if (before === undefined) return words.error ? '?' : '…';
   const slot = `0x${digitsOf(place.slot)}`;
   const after = BigInt(post?.storage?.[slot] ?? (pre?.storage?.[slot] ? 0 : before));
   return html`${isList && 'length '}${valueView(address, place, side === 'was' ? before : after)}`;

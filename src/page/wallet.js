@@ -17,6 +17,8 @@ let outcome;
 export function findWallets() {
   addEventListener('eip6963:announceProvider', (event) => {
     const { info, provider } = /** @type {CustomEvent} */ (event).detail;
+    // The node of a tab announces itself, too.
+    if (provider.isPraline) return;
     wallets.set(printable(String(info.name), 40), provider);
     redraw();
   });
@@ -42,8 +44,14 @@ async function findDoubt(provider) {
   return Number(ours.number) > lastShared ? '' : 'The wallet may be on another chain with the same blocks. Mine a block and try again.';
 }
 
+/** @returns {Provider | undefined} */
+function injectedWallet() {
+  const { ethereum } = /** @type {any} */ (globalThis);
+  return ethereum?.isPraline ? undefined : ethereum;
+}
+
 /** @param {Provider | undefined} provider */
-async function add(provider = /** @type {any} */ (globalThis).ethereum) {
+async function add(provider = injectedWallet()) {
   const { chainId } = /** @type {any} */ (chain.settings);
   const chainName = ['Praline', place.chain, place.branch, place.chaos].filter(Boolean).join(' ');
   const params = [{ chainId: quantity(chainId), chainName, rpcUrls: [rpcUrl()], nativeCurrency: { name: 'Ether', symbol: 'ETH', decimals: 18 } }];

@@ -1,52 +1,38 @@
 /** Lists the node's branches, each with a link to its own page. */
 
-import { html, redraw } from '../draw.js';
+import { action, button } from '../action.js';
+import { html } from '../draw.js';
 import { duration, grouped } from '../format.js';
-import { action, copy, gap, rpcUrl, trouble } from '../parts.js';
+import { live } from '../load.js';
+import { copy, gap, whenLoaded } from '../parts.js';
 import { place } from '../place.js';
-import { home, nodeAt } from '../rpc.js';
-import { sh } from '../shell.js';
+import { atAskedNode, call, via } from '../rpc.js';
 
 /** @typedef {{ name: string, from: ?string, block: number, head: number, ttl: number }} Branch */
 
 const PERIOD_MS = 1000;
 const ROWS_MAX = 200;
 
-/** @type {Branch[] | undefined} */
-let branches;
-/** @type {unknown} */
-let problem;
-
-/**
- * A branch lives on one node, so these requests never go to another member.
- *
- * @param {string} method
- * @param {...unknown} params
- */
-const atHome = (method, ...params) => nodeAt(home).request(method, params);
-
-async function refresh() {
-  // An outage has its own notice.
-  branches = await atHome('branch_list').catch(() => branches);
-  redraw();
-}
-
 export function open() {
   // No event tells of a branch.
-  const timer = setInterval(refresh, PERIOD_MS);
-  problem = undefined;
-  refresh();
-  return { title: 'Branches', view, close: () => clearInterval(timer) };
+  const branches = live(() => call('branch_list'), { periodMs: PERIOD_MS });
+  return { title: 'Branches', view: () => view(branches(via.url)) };
 }
 
-/** @param {string} name */
-const urlOf = (name) => `${place.root}/branch/${encodeURIComponent(name)}`;
+/**
+ * A branch lives on one node, which is the one that the page asks.
+ *
+ * @param {string} name
+ */
+const urlOf = (name) => `${atAskedNode(place.root)}/branch/${encodeURIComponent(name)}`;
 
 /** @param {string} name */
-async function remove(name) {
-  problem = await atHome('branch_delete', name).then(() => undefined, (/** @type {unknown} */ error) => error);
-  await refresh();
-}
+const deleteButton = (name) => button(`delete.${name}`, {
+  verb: 'Delete',
+  label: `Delete ${name}`,
+  plan: () => [{ method: 'branch_delete', params: [name], refusal: `The branch ${name} was already gone.` }],
+  report: () => `Deleted the branch ${name}`,
+});
 
 /** @param {Branch} branch */
 const row = ({ name, from, block, head, ttl }) => html`<tr data-row>
@@ -54,7 +40,7 @@ const row = ({ name, from, block, head, ttl }) => html`<tr data-row>
   <td>${from ?? place.chain ?? 'main chain'}, block <span class="number">${grouped(block)}</span></td>
   <td class="right number">${grouped(head)}</td>
   <td class="right">${ttl ? `${duration(ttl)} idle` : 'never'}</td>
-  <td class="right">${name !== place.branch && html`<button class="plain" aria-label="Delete ${name}" @click=${() => remove(name)}>Delete</button>`}</td>
+  <td class="right">${name !== place.branch && deleteButton(name)}</td>
 </tr>`;
 
 /** @param {Branch[]} listed */
@@ -64,17 +50,15 @@ const table = (listed) => html`<table class="branches">
 </table>
 ${listed.length > ROWS_MAX && html`<p class="quiet older">${grouped(listed.length - ROWS_MAX)} more are left out.</p>`}`;
 
-const view = () => html`
+const none = () => html`<p class="quiet">None yet. A branch is a copy of the chain in this node’s memory, with a URL of its own.</p>`;
+
+/** @param {import('../load.js').Cell<Branch[]>} branches */
+const view = (branches) => html`
   <h1>Branches</h1>
-  ${branches?.length ? table(branches) : html`<p class="quiet">${branches ? 'None yet. A branch is a copy of the chain in this node’s memory, with a URL of its own.' : '…'}</p>`}
-  ${problem ? trouble(problem) : null}
-  <section>${action('branch', /** @type {any} */ ({
+  ${whenLoaded(branches, (/** @type {Branch[]} */ listed) => (listed.length ? table(listed) : none()))}
+  <section>${action('branch', {
     words: html`Copy this chain as the branch ${gap('name', '', 'name', 16)}`,
     verb: 'Create',
-    run: async (/** @type {{ name: string }} */ { name }) => {
-      await atHome('branch_create', { name });
-      await refresh();
-      return html`<a href=${urlOf(name)}>Open ${name}</a>`;
-    },
-    command: (/** @type {{ name?: string }} */ { name = '…' }) => sh`cast rpc branch_create ${JSON.stringify({ name })} -r ${rpcUrl()}`,
-  }))}</section>`;
+    plan: ({ name }) => [{ method: 'branch_create', params: [{ name }] }],
+    report: ([{ name }]) => html`<a class="plain" href=${urlOf(name)}>Open ${name}</a>`,
+  })}</section>`;

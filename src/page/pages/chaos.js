@@ -2,6 +2,7 @@
 
 import { html, redraw } from '../draw.js';
 import { grouped, printable } from '../format.js';
+import { live } from '../load.js';
 import { copy, rpcUrl, snippet } from '../parts.js';
 import { call } from '../rpc.js';
 import { sh } from '../shell.js';
@@ -12,45 +13,34 @@ import { sh } from '../shell.js';
 const PERIOD_MS = 1000;
 const ENTRIES_SHOWN = 30;
 
-/** @type {Listed[]} */
-let urls = [];
 /** The name of the URL whose journal is shown. */
 let chosen = '';
-/** @type {{ name: string, entries: Entry[] }} */
-let journal = { name: '', entries: [] };
 
-async function refresh() {
-  try {
-    urls = await call('chaos_list');
-    const { name } = urls.find((url) => url.name === chosen) ?? urls[0] ?? {};
-    if (name) journal = { name, entries: await call('chaos_journal', name) };
-  } catch {
-    return; // an outage has its own notice, and a URL may be deleted between the two calls
-  }
-  redraw();
+/** @returns {Promise<{ urls: Listed[], name?: string, entries: Entry[] }>} */
+async function load() {
+  /** @type {Listed[]} */
+  const urls = await call('chaos_list');
+  const { name } = urls.find((url) => url.name === chosen) ?? urls[0] ?? {};
+  // A URL may be deleted between the two calls.
+  return { urls, name, entries: name ? await call('chaos_journal', name).catch(() => []) : [] };
 }
 
-/** Keeps the list up to date, and returns the function that ends this. */
-export function watchChaos() {
-  const timer = setInterval(refresh, PERIOD_MS);
-  refresh();
-  return () => clearInterval(timer);
-}
+const loaded = live(load, { periodMs: PERIOD_MS });
 
 /** @param {string} name */
 function choose(name) {
   chosen = name;
-  return refresh();
+  redraw();
 }
 
-/** @param {Listed} listed */
-const row = ({ name, url, seed, profile, branch, calls, injected }) => html`<tr>
+/** @type {(listed: Listed, shown?: string) => unknown} */
+const row = ({ name, url, seed, profile, branch, calls, injected }, shown) => html`<tr>
   <td><code>${url}</code> ${copy(url, 'Copy URL')}</td>
   <td>${profile ?? 'own faults'}${branch && `, on branch ${branch}`}</td>
   <td class="number">${seed}</td>
   <td class="number">${grouped(calls)}</td>
   <td class="number">${grouped(injected)}</td>
-  <td><button class="plain" ?disabled=${name === journal.name} @click=${() => choose(name)}>Journal</button></td>
+  <td><button class="plain" ?disabled=${name === shown} @click=${() => choose(name)}>Journal</button></td>
 </tr>`;
 
 /** @param {Entry} entry */
@@ -62,12 +52,16 @@ const lesson = () => html`<div class="lesson">
   ${snippet(sh`cast rpc chaos_create ${'{"profile":"load-balanced"}'} -r ${rpcUrl()}`)}
 </div>`;
 
-const listing = () => html`
+/** @param {Awaited<ReturnType<typeof load>>} journal */
+const listing = (journal) => html`
   <table>
     <tr><th>URL</th><th>Profile</th><th>Seed</th><th>Calls</th><th>Faults</th><th>Show</th></tr>
-    ${urls.map(row)}
+    ${journal.urls.map((url) => row(url, journal.name))}
   </table>
   <p class="quiet">${journal.entries.length ? `The newest faults of ${journal.name}:` : `${journal.name} has had no fault yet.`}</p>
   <ol class="journal">${journal.entries.slice(-ENTRIES_SHOWN).reverse().map(line)}</ol>`;
 
-export const chaos = () => html`<section class="chaos"><h2>Chaos URLs</h2>${urls.length ? listing() : lesson()}</section>`;
+export function chaos() {
+  const { value } = loaded(chosen);
+  return html`<section class="chaos"><h2>Chaos URLs</h2>${value?.name && listing(value)}${lesson()}</section>`;
+}

@@ -3,7 +3,8 @@
 import { html, redraw } from '../draw.js';
 import { grouped, plural, printable } from '../format.js';
 import { listing } from '../listing.js';
-import { live, snippet, trouble, whenLoaded } from '../parts.js';
+import { live } from '../load.js';
+import { snippet, whenLoaded } from '../parts.js';
 import { call } from '../rpc.js';
 import { sh } from '../shell.js';
 
@@ -18,7 +19,9 @@ const MEASURES = /** @type {const} */ (['lines', 'functions', 'branches']);
 
 /** @type {Set<string>} the optional kinds of files that the table has */
 const included = new Set();
-/** Counts the requests for new figures. A report is too much work to ask for one at each block. */
+/** A report is too much work to ask for one at each block. */
+const PACE = { restMs: 3000 };
+/** Counts the requests for new figures. Calls and other chains add to them without any event here. */
 let version = 0;
 
 function refresh() {
@@ -27,30 +30,18 @@ function refresh() {
 }
 
 /**
- * Returns the function that draws the page.
- *
  * @param {string} [hash] of the source to show; without one, the tables
  */
 export function open(hash) {
-  if (hash) {
-    const source = live(() => findSource(hash));
-    return () => loaded(source(version), sourceView);
-  }
-  const coverage = live(() => call('cluster_coverage', { include: [...included] }));
-  const gas = live(() => call('cluster_gas'));
-  return () => html`
+  const source = live(() => findSource(hash ?? ''), PACE);
+  const coverage = live(() => call('cluster_coverage', { include: [...included] }), PACE);
+  const gas = live(() => call('cluster_gas'), PACE);
+  const tables = () => html`
     <h1>Coverage</h1>
-    ${loaded(coverage(version), coverageView)}
-    <section><h2>Gas by function</h2>${loaded(gas(version), gasView)}</section>`;
+    ${whenLoaded(coverage(String(version)), coverageView)}
+    <section><h2>Gas by function</h2>${whenLoaded(gas(String(version)), gasView)}</section>`;
+  return { title: 'Coverage', view: hash ? () => whenLoaded(source(String(version)), sourceView) : tables };
 }
-
-/**
- * Shows an error in place of figures that are older than it.
- *
- * @param {any} cell
- * @param {(value: any) => unknown} view
- */
-const loaded = (cell, view) => (cell.error ? trouble(cell.error) : whenLoaded(cell, view));
 
 /** @param {string} hash */
 async function findSource(hash) {

@@ -1,9 +1,10 @@
 /** Shows a failed call or estimate that the node has kept, as it ran then. */
 
 import { html } from '../draw.js';
+import { fixed } from '../load.js';
 import { asOf } from '../moment.js';
 import { decoded } from '../names.js';
-import { addressLink, deed, listed, loading, rpcUrl, snippet, whenLoaded } from '../parts.js';
+import { addressLink, deed, listed, rpcUrl, snippet, whenLoaded } from '../parts.js';
 import { nodeAt, via } from '../rpc.js';
 import { sh } from '../shell.js';
 import { stackTrace } from '../stack.js';
@@ -19,8 +20,9 @@ const expired = () => html`<section class="lesson"><h1>This failure has expired<
 
 /** @param {string} id */
 export function open(id) {
-  const found = /** @type {any} */ (loading(load(id)));
-  return () => (found.error?.code === EXPIRED ? expired() : whenLoaded(found, () => found.value()));
+  const found = fixed(() => load(id));
+  const view = () => (found().error?.code === EXPIRED ? expired() : whenLoaded(found(), (/** @type {() => unknown} */ draw) => draw()));
+  return { title: 'Failed call', view };
 }
 
 /** @param {string} id */

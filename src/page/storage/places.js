@@ -68,28 +68,26 @@ export const entryAt = (layout, mapping, key, slot = hashOf(key + digitsOf(mappi
  */
 export const partOf = (word, { offset, type }) => digitsOf(word).slice(64 - 2 * (offset + Number(type.numberOfBytes)), 64 - 2 * offset);
 
-/** @type {(layout: Layout, type: Type, text: string, addressOf: (name: string) => string) => string} */
-function keyOf(layout, type, text, addressOf) {
+/** @typedef {(param: import('../decoder.js').Param, text: string) => Promise<unknown>} ValueReader */
+
+/** @type {(layout: Layout, type: Type, text: string, readValue: ValueReader) => Promise<string>} */
+async function keyOf(layout, type, text, readValue) {
   const abiType = abiTypeOf(type);
-  if (abiType === 'address') return encode([{ type: abiType }], [addressOf(text)]).slice(2);
-  if (type.encoding === 'bytes') {
-    const encoded = encode([{ type: abiType }], [text.startsWith('"') ? JSON.parse(text) : text.replace(/^'(.*)'$/, '$1')]);
-    return encoded.slice(130, 130 + 2 * parseInt(encoded.slice(66, 130), 16));
-  }
+  const isKnown = /^(u?int\d*|bytes\d*|bool|address|string)$/.test(abiType);
+  const param = { name: 'key', type: isKnown ? abiType : 'uint256', choices: type.choices };
   const [constant] = text === 'DEFAULT_ADMIN_ROLE' ? [0n] : [...layout.constants].find(([, name]) => name === text) ?? [];
-  const choice = type.choices?.indexOf(text.replace(/.*\./, '')) ?? -1;
-  if (type.choices && choice < 0 && !/^\d/.test(text)) throw new Error(`${type.label} has the members ${type.choices.join(', ')}`);
-  const value = choice >= 0 ? choice : constant === undefined ? text : `0x${digitsOf(constant)}`;
-  return encode([{ type: /^(u?int\d*|bytes\d+|bool)$/.test(abiType) ? abiType : 'uint256' }], [value]).slice(2);
+  const isConstant = constant !== undefined && type.encoding !== 'bytes' && abiType !== 'address';
+  const encoded = encode([param], [await readValue(param, isConstant ? `0x${digitsOf(constant)}` : text)]);
+  return type.encoding === 'bytes' ? encoded.slice(130, 130 + 2 * parseInt(encoded.slice(66, 130), 16)) : encoded.slice(2);
 }
 
 /**
  * Finds a place by its path, such as `balanceOf[Account 1]` or `orders[3].owner`, or by the number of a slot. `bounds` lists the
  * dynamic arrays on the way, whose lengths only the chain knows.
  *
- * @type {(layout: Layout, text: string, addressOf: (name: string) => string) => Place & { bounds: [Place, bigint][] }}
+ * @type {(layout: Layout, text: string, readValue: ValueReader) => Promise<Place & { bounds: [Place, bigint][] }>}
  */
-export function placeOf(layout, text, addressOf) {
+export async function placeOf(layout, text, readValue) {
   if (/^(0x[\da-f]{1,64}|\d{1,77})$/i.test(text)) return { slot: BigInt(text), offset: 0, type: RAW, path: [`slot ${text}`], bounds: [] };
   const named = membersAt(layout).filter(({ path: [name] }) => text === name || text.startsWith(`${name}.`) || text.startsWith(`${name}[`));
   if (!named.length) throw new Error(layout.storage.length ? `there is no variable ${text.split(/[.[]/)[0]}` : 'no variables of this contract are known; enter a slot number');
@@ -102,7 +100,7 @@ export function placeOf(layout, text, addressOf) {
     const member = membersAt(layout, place).find(({ path }) => path.at(-1) === step);
     const isDynamic = type.encoding === 'dynamic_array';
     if (member) place = member;
-    else if (key && type.encoding === 'mapping') place = entryAt(layout, place, keyOf(layout, typeOf(layout, type.key), key, addressOf));
+    else if (key && type.encoding === 'mapping') place = entryAt(layout, place, await keyOf(layout, typeOf(layout, type.key), key, readValue));
     else if (isDynamic && step === '.length') place = lengthAt(place);
     else if (type.base && /^\d+$/.test(key) && (isDynamic || BigInt(key) < fixedLength(type))) {
       if (isDynamic) bounds.push([place, BigInt(key)]);

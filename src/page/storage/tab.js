@@ -1,14 +1,15 @@
 /** Shows the Storage tab of a contract. */
 
-import { chain, quantity } from '../chain.js';
-import { answers } from '../decoder.js';
+import { action } from '../action.js';
+import { chain, quantity, sync } from '../chain.js';
 import { html } from '../draw.js';
-import { checksum, grouped, plural, printable } from '../format.js';
+import { grouped, plural, printable } from '../format.js';
+import { readCount, readValue } from '../input.js';
+import { live } from '../load.js';
 import { contractAtBlock } from '../moment.js';
-import { addressOf, artifactAt, contractAt, layoutAt, NO_LAYOUT } from '../names.js';
-import { action, addressLink, gap, live, rpcUrl, trouble, whenLoaded } from '../parts.js';
+import { artifactAt, contractAt, layoutAt, NO_LAYOUT } from '../names.js';
+import { addressLink, gap, trouble, whenLoaded } from '../parts.js';
 import { call } from '../rpc.js';
-import { sh } from '../shell.js';
 import { membersAt, placeOf } from './places.js';
 import { listOf, StorageTable } from './table.js';
 import { layoutHint } from './values.js';
@@ -32,7 +33,7 @@ function completeness(writes) {
 
 /** @type {(table: StorageTable, text: string) => Promise<import('./places.js').Place>} */
 async function lookUp(table, text) {
-  const place = placeOf(table.layout, text, addressOf);
+  const place = await placeOf(table.layout, text, readValue);
   for (const [array, index] of place.bounds) {
     const length = await table.read(array.slot);
     if (index >= length) throw new Error(`index ${index} is out of bounds: the array’s length is ${length}`);
@@ -40,12 +41,22 @@ async function lookUp(table, text) {
   return place;
 }
 
+/** @param {string} text */
+async function readBlock(text) {
+  if (/^(latest|safe|finalized)$/.test(text.trim())) return text.trim();
+  const number = await readCount(text, 'Block');
+  const head = () => Number(/** @type {any} */ (chain.blocks[0])?.number);
+  if (number > head()) await sync();
+  if (number > head()) throw new Error(`Block: the latest block is ${grouped(head())}`);
+  return quantity(number);
+}
+
 /** @param {string} address */
 export function storageOf(address) {
   let [block, wanted] = ['latest', ''];
   /** @type {StorageTable | undefined} */
   let table;
-  let update = (/** @type {number} */ _version) => {};
+  let update = () => {};
   const loadContract = () => live(async () => {
     if (block === 'latest') return null;
     if ((await call('eth_getCode', address, block)) === '0x') throw new Error('This contract did not exist yet at that block.');
@@ -59,20 +70,15 @@ export function storageOf(address) {
   }
 
   /** @param {Record<string, string>} fields */
-  function select(fields) {
-    const text = fields.block.trim().replace(/[,_]/g, '');
-    if (!/^(\d{1,15}|0x[\da-f]{1,12}|latest|safe|finalized)$/.test(text)) throw new Error('Enter a block number, or “latest”.');
-    [block, wanted, past, found] = [/^\d/.test(text) ? quantity(text) : text, fields.place.trim(), loadContract(), loadPlace()];
-    return '';
+  async function select(fields) {
+    [block, wanted, past, found] = [await readBlock(fields.block), fields.place.trim(), loadContract(), loadPlace()];
   }
 
   /** @param {Record<string, string>} fields */
-  function command({ place = '', block: at = 'latest' }) {
-    try {
-      return sh`cast storage ${checksum(address)} ${`0x${placeOf(table?.layout ?? NO_LAYOUT, place.trim() || '0', addressOf).slot.toString(16)}`} --block ${at} -r ${rpcUrl()}`;
-    } catch {
-      return sh`cast storage ${checksum(address)} … -r ${rpcUrl()}`;
-    }
+  async function plan(fields) {
+    const { slot } = await placeOf(table?.layout ?? NO_LAYOUT, fields.place.trim() || '0', readValue);
+    const at = await readBlock(fields.block);
+    return [{ method: 'eth_getStorageAt', params: [address, `0x${slot.toString(16)}`, at.startsWith('0x') ? Number(at) : at] }];
   }
 
   /** @param {any} contract as it was at the selected block */
@@ -87,8 +93,8 @@ export function storageOf(address) {
       [table, update, found] = [new StorageTable(search), live(() => search.update()), loadPlace()];
     }
     const { writes } = table;
-    if (!writes.isBusy) update(answers.version);
-    const { value: place, error } = wanted ? found(answers.version) : {};
+    if (!writes.isBusy) update();
+    const { value: place, error } = wanted ? found() : {};
     const others = [...writes.others.values()].sort((a, b) => (a.slot < b.slot ? -1 : 1));
     return html`${error ? trouble(error) : place && table.view('Result', listOf([place], true))}
       ${contract.proxy && html`<p class="quiet">The variables are declared by ${addressLink(contract.proxy.implementation)}. The values are stored at this address.
@@ -104,10 +110,10 @@ export function storageOf(address) {
 
   function view() {
     const words = html`${gap('place', wanted, 'variable or slot', 30, false)} at block ${gap('block', Number(block) >= 0 ? Number(block) : block, 'block', 9)}`;
-    const cell = past(answers.version);
+    const cell = past();
     return html`<section>
-      ${action(`storage.${address}`, { kind: 'method', words, verb: 'Read', run: select, command, other: undefined })}
-      ${cell.error ? trouble(cell.error) : whenLoaded(cell, (/** @type {unknown} */ contract) => tables(contract ?? contractAt(address)))}
+      ${action(`storage.${address}`, { kind: 'method', words, verb: 'Read', run: select, plan })}
+      ${whenLoaded(cell, (/** @type {unknown} */ contract) => tables(contract ?? contractAt(address)))}
     </section>`;
   }
 

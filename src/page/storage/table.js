@@ -1,9 +1,8 @@
 /** Shows variables as a table whose collections unfold. Only the slots of visible rows are read. */
 
-import { answers } from '../decoder.js';
 import { html, keyed, redraw } from '../draw.js';
 import { grouped, printable, short } from '../format.js';
-import { live } from '../parts.js';
+import { live } from '../load.js';
 import { call } from '../rpc.js';
 import { digitsOf, entryAt, fixedLength, hashOf, itemAt, membersAt } from './places.js';
 import { bytesView, pathView, valueView } from './values.js';
@@ -19,7 +18,7 @@ const UNFOLDED = 3;
 export const listOf = (places, isWhole) => ({ count: BigInt(places.length), at: (index) => places[index], isWhole });
 
 export class StorageTable {
-  /** @type {Map<bigint, (version: number) => { value?: bigint, error?: Error }>} */
+  /** @type {Map<bigint, () => { value?: bigint, error?: Error }>} */
   #words = new Map();
   /** @type {Map<string, boolean>} */
   #unfolded = new Map();
@@ -49,7 +48,7 @@ export class StorageTable {
   #word(slot) {
     const cell = this.#words.get(slot) ?? live(() => this.read(slot));
     this.#words.set(slot, cell);
-    return cell(answers.version);
+    return cell();
   }
 
   /** @type {(id: string, count: bigint) => { shown: number, more: unknown }} */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { encodeAbiParameters, parseAbiItem, toFunctionSelector } from 'viem';
-import { decode, encode, integerOf, readList, readSignature, selector } from '../../../src/page/abi.js';
+import { decode, encode, readList, readSignature, selector } from '../../../src/page/abi.js';
 import { rpc } from './browser.mjs';
 
 let seed = 7;
@@ -78,6 +78,7 @@ test('signatures are read as people write them', () => {
   for (const line of [
     'function transfer(address to, uint256 value) returns (bool)',
     'function fill((address tokenIn, uint256 amountIn) order, uint[] ids) payable returns (uint256 out)',
+    'function nest(((uint256 a, address b)[] inner, bool c) outer, bytes d)',
     'function name() view returns (string)',
   ]) assert.equal(selector(readSignature(line)), toFunctionSelector(parseAbiItem(line)));
   assert.deepEqual(readSignature('event Set(address indexed by, uint256 value)').inputs.map(({ indexed }) => indexed), [true, false]);
@@ -85,8 +86,7 @@ test('signatures are read as people write them', () => {
 
 test('values are read as people write them', () => {
   assert.deepEqual(readList('[0xab, (1, true), "two, words", []]'), ['0xab', ['1', 'true'], 'two, words', []]);
-  assert.equal(integerOf('1.5e18'), 15n * 10n ** 17n);
-  assert.equal(integerOf('0.05 ether'), 5n * 10n ** 16n);
-  assert.throws(() => integerOf('1.5'));
+  assert.deepEqual(readList(`['two, words', it's]`), ['two, words', "it's"]);
+  assert.throws(() => readList('["open]'));
   assert.throws(() => readList('[1, 2'));
 });

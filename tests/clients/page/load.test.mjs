@@ -69,6 +69,7 @@ test('a block of 1,000 transactions and 300 artifacts make no endless lists', as
   await page.getByText('997 more').click();
   await heading('1,000 transactions').waitFor();
   crowded = Number(await rpc(node, 'eth_blockNumber'));
+  await page.getByRole('button', { name: 'Show more' }).waitFor();
   assert.equal(await page.locator('.entry').count(), 50);
   await page.getByRole('button', { name: 'Show more' }).click();
   await page.locator('.entry').nth(99).waitFor();

@@ -110,12 +110,12 @@ test('a contract has tabs, each with a URL, and commands are whole when asked fo
   await shows('.logs li', 'Deposit(');
   await tab('Read');
   const form = page.locator('form', { hasText: 'previewRedeem(' });
-  await form.locator('input').fill('1 vUSDX');
+  await form.locator('input').first().fill('1 vUSDX');
   await form.getByRole('button', { name: 'Read' }).click();
   await shows('output', /^1_000_000 \(1 USDX\)$/);
   assert.equal(await page.locator('.snippet:visible').count(), 0);
   await form.getByRole('button', { name: 'cast' }).click();
-  assert.match(await page.locator('.snippet:visible').innerText(), /^cast call .* 1000000000 -r http:\S+\s*$/);
+  assert.match(await page.locator('div.snippet').innerText(), /^cast call .* 1000000000 -r http:\S+\s*$/);
   await tab('Write');
   await page.reload();
   await shows('form', 'redeem(');

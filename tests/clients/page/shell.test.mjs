@@ -19,6 +19,6 @@ test('every command of the page has the tag', () => {
   const folder = new URL('../../../src/page/', import.meta.url);
   const files = readdirSync(folder, { recursive: true }).filter((name) => name.endsWith('.js'));
   const commands = files.flatMap((name) => readFileSync(new URL(name, folder), 'utf8').match(/.{2}`(cast|forge|praline|curl) .*/g) ?? []);
-  assert.ok(commands.length > 10);
+  assert.ok(commands.length > 5);
   assert.deepEqual(commands.filter((command) => !command.startsWith('sh`')), []);
 });

@@ -112,9 +112,10 @@ async function tour(context, { at, customer, hashes }, url) {
   await shows(page, '.facts', /Proxy of\s*Bank \(implementation\)/, /owner\s*Account 0/, /total\s*249_250_000/);
   await open(`address/${at.Bank}/read`);
   const coins = page.locator('form', { hasText: 'coins(' });
-  await coins.locator('input').fill('Account 1');
+  await coins.locator('input').first().fill('Account 1');
   await coins.getByRole('button', { name: 'Read' }).click();
   await shows(page, 'output', '249_250_000');
+  await coins.getByRole('button', { name: 'cast' }).click();
   assert.match(await coins.locator('code').textContent(), new RegExp(`${customer} -r ${url}$`, 'i'));
   return { page, open };
 }

@@ -82,7 +82,7 @@ test('any path can be read, and a wrong path is explained', async () => {
     await read(place);
     await shows('[aria-label=Result] tr', value);
   }
-  for (const [place, block, message] of [['orders[3]', 'latest', 'out of bounds'], ['orders[0].price', 'latest', 'has no .price'], ['', 1, 'did not exist yet'], ['', 'soon', 'Enter a block number']]) {
+  for (const [place, block, message] of [['orders[3]', 'latest', 'out of bounds'], ['orders[0].price', 'latest', 'has no .price'], ['', 1, 'did not exist yet'], ['', 'soon', 'Block: enter a whole number']]) {
     await read(place, block);
     await shows('.trouble', message);
   }

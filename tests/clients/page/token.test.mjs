@@ -38,7 +38,7 @@ async function sendAs(role, end) {
   const url = `${node}/t/${token}${end}`;
   await page.goto(`${url}#/accounts`);
   const form = page.locator('form', { hasText: 'ETH from' });
-  await form.locator('option').first().waitFor({ state: 'attached' });
+  await page.locator('#senders option').first().waitFor({ state: 'attached' });
   await form.getByPlaceholder('address').fill(RECIPIENT);
   await form.getByRole('button', { name: 'Send', exact: true }).click();
   return { page, problems, form, token, url, seen };
@@ -48,6 +48,7 @@ test('the page works with a token until its revocation, and puts it in no referr
   const { page, problems, form, token, url, seen } = await sendAs('cheat', '');
   await form.getByText('Sent').waitFor();
   assert.equal(BigInt(await rpc(admin, 'eth_getBalance', RECIPIENT, 'latest')), 10n ** 18n);
+  await form.getByRole('button', { name: 'cast' }).click();
   assert.ok((await form.locator('.snippet code').textContent()).endsWith(` -r ${url}`));
   await form.getByText('Sent').click();
   await page.getByText('cast run').waitFor();

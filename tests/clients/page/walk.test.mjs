@@ -56,7 +56,7 @@ test('a transaction shows its calls, console and changes by name', async () => {
 test('the console reads, writes, and says why not', async () => {
   await open(`address/${traffic.cocoa.address}/read`);
   const balance = form('balanceOf');
-  await balance.locator('input').fill(BOB);
+  await balance.locator('input').first().fill(BOB);
   await button('Read', balance).click();
   await balance.locator('output', { hasText: /\d COCOA/ }).waitFor();
 

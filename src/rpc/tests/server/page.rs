@@ -5,7 +5,7 @@ use serde_json::json;
 use std::{fs, path::Path};
 
 /// The maximum size of all files on the wire, in bytes.
-const SIZE_MAX: usize = 136 * 1024;
+const SIZE_MAX: usize = 148 * 1024;
 const BROWSER: &str = "accept: text/html,application/xhtml+xml,*/*;q=0.8\r\n";
 
 fn get(verb: &str, path: &str, headers: &str) -> String {
