@@ -9,7 +9,7 @@ import { followValues } from '../pushed.js';
 import { attach, home } from '../rpc.js';
 import { ownTab } from '../tabs.js';
 import { connectPeerTabs } from './peer-tabs.js';
-import { SlotTaken, startMember } from './provider.js';
+import { ProviderRpcError, SlotTaken, startMember } from './provider.js';
 
 const SLOT = /^#\/?(\d{1,2})$/;
 const SIMULATOR = /^#\/simulator\b/;
@@ -28,6 +28,7 @@ function wantedSlot() {
 }
 
 function explain(error) {
+  addEventListener('hashchange', () => location.reload());
   if (!(error instanceof SlotTaken)) {
     said.textContent = `This tab’s node did not start: ${error.message}`;
     return;
@@ -35,13 +36,12 @@ function explain(error) {
   const [free] = error.free;
   said.textContent = `${error.message[0].toUpperCase()}${error.message.slice(1)}. `;
   if (free === undefined) {
-    said.append('All members for tabs are taken. Close one of those tabs, then load this page again.');
+    said.append(error.isOfTab ? 'All members for tabs are taken. Use one of those tabs, or close one and load this page again.' : 'It is a native node or does not exist, and the members for tabs are all open.');
     return;
   }
   const link = said.appendChild(document.createElement('a'));
   link.href = `#${free}`;
   link.textContent = `Run member #${free} here`;
-  link.onclick = () => setTimeout(() => location.reload());
 }
 
 /** The names of the library that this cluster replaces, as its tutorial uses them. */
@@ -60,6 +60,16 @@ function mokkaOf(member) {
     },
     getDb: () => ({ getState: () => ({ getInfo }) }),
   };
+}
+
+/** Keeps the digits of an integer that a JavaScript number would round. */
+const keepDigits = (_, value, { source } = {}) => (typeof value === 'number' && !Number.isSafeInteger(value) && /^-?\d+$/.test(source) ? JSON.rawJSON(source) : value);
+
+/** Calls a method whose result is only shown. */
+async function requestExactly(member, method) {
+  const { result, error } = JSON.parse(await member.send(JSON.stringify({ jsonrpc: '2.0', id: 1, method })), keepDigits);
+  if (error) throw new ProviderRpcError(error);
+  return result;
 }
 
 /** Shows why the tab has no connection to the others, if that lasts. */
@@ -107,7 +117,7 @@ async function startNode() {
   window.ethereum ??= member.provider;
   member.follow(['entries'], (entry) => console.log(entry)).catch(() => {});
   ownTab.name = member.name;
-  followValues(member);
+  followValues({ follow: (topic, listener) => member.follow(topic, listener), request: (method) => requestExactly(member, method) });
   watchRelay(member);
   attach(home, member);
   connectPeerTabs(member);

@@ -6,7 +6,7 @@
  */
 
 import { redraw } from '../draw.js';
-import { attach } from '../rpc.js';
+import { attach, NoAnswer } from '../rpc.js';
 import { inTab, tabs } from '../tabs.js';
 
 const TIMEOUT_MS = 12_000;
@@ -28,7 +28,7 @@ class PeerTab {
   request(method, params = [], timeout = TIMEOUT_MS) {
     return new Promise((resolve, reject) => {
       const id = crypto.randomUUID();
-      const timer = setTimeout(() => this.#calls.delete(id) && reject(new Error('the other tab does not answer')), timeout);
+      const timer = setTimeout(() => this.#calls.delete(id) && reject(new NoAnswer('the other tab does not answer')), timeout);
       this.#calls.set(id, ({ result, error }) => {
         clearTimeout(timer);
         error ? reject(Object.assign(new Error(error.message), error)) : resolve(result);
@@ -86,21 +86,32 @@ export function connectPeerTabs(member) {
   const tell = (message) => channel.postMessage({ from: member.name, ...message });
   let state;
   member.subscribe('cluster', (now) => now && tell({ state: (state = now) }));
+  let hasEnded = false;
+  member.addEventListener('failed', () => {
+    hasEnded = true;
+    tabs.set(member.name, { ...tabs.get(member.name), restart: () => location.reload() });
+    tell({ hasEnded });
+  });
 
   async function answer({ id, method, params, wants }) {
-    if (wants) return state && tell({ state });
-    const answer = await member.request(method, params).then((result) => ({ result }), ({ code, message }) => ({ error: { code, message } }));
+    if (wants === 'restart') return hasEnded && location.reload();
+    if (wants) return hasEnded ? tell({ hasEnded }) : state && tell({ state });
+    const answer = await member.request(method, params).then((result) => ({ result }), ({ code, message, data }) => ({ error: { code, message, data } }));
     return tell({ id, answer });
   }
 
   channel.onmessage = ({ data }) => {
     if (data.to === member.name) return answer(data);
     if (data.tab) {
-      tabs.set(data.from, { ...tabs.get(data.from), note: data.tab.isFrozen ? 'frozen' : noteOf(data.tab) });
+      tabs.set(data.from, { ...tabs.get(data.from), restart: undefined, note: data.tab.isFrozen ? 'frozen' : noteOf(data.tab) });
       redraw();
     }
-    if (data.isGone) tabs.set(data.from, { ...tabs.get(data.from), note: '' });
-    if (data.tab?.isFrozen || data.isGone) peers.get(data.from)?.lose();
+    if (data.isGone || data.hasEnded) {
+      const restart = data.hasEnded && (() => channel.postMessage({ to: data.from, wants: 'restart' }));
+      tabs.set(data.from, { ...tabs.get(data.from), note: '', restart });
+      redraw();
+    }
+    if (data.tab?.isFrozen || data.isGone || data.hasEnded) peers.get(data.from)?.lose();
     else if (data.from) peers.get(data.from)?.receive(data);
     return undefined;
   };

@@ -19,7 +19,8 @@ const PUSHES_MAX = 256;
 /** The error for a member that is unknown or runs in another tab. `free`: the free slots. */
 export class SlotTaken extends Error {
   constructor(slot, free, isOfTab = true) {
-    super(isOfTab ? `another tab runs member #${slot}` : `member #${slot} does not run in a tab`);
+    super(slot === undefined ? 'this page needs a node of its own' : isOfTab ? `another tab runs member #${slot}` : `member #${slot} does not run in a tab`);
+    this.isOfTab = isOfTab;
     this.free = free;
   }
 }
@@ -69,7 +70,7 @@ async function takeSlot(config, wanted) {
     for (const slot of slots) if (await hold(lockName(config, config.tabs[slot]))) return slot;
     await new Promise((resolve) => setTimeout(resolve, 100));
   }
-  throw new SlotTaken(wanted ?? 0, await freeSlots(config));
+  throw new SlotTaken(wanted, await freeSlots(config));
 }
 
 /** A running node. Events: `storage`, `registered`, `unregistered` (with the relay’s reason, if it gave one), `failed`. */
@@ -256,14 +257,15 @@ class Provider {
 
   /** Reads the chain's id after each log entry, because a cheat can change it. */
   async #watchChainId() {
-    await this.request({ method: 'eth_chainId' });
     const compare = async () => {
-      const id = await this.#member.request('eth_chainId');
-      if (id === this.#chainId) return;
+      // Without a majority this fails, and the next entry asks again.
+      const id = await this.#member.request('eth_chainId').catch(() => this.#chainId);
+      const known = this.#chainId ?? id;
       this.#chainId = id;
-      this.#emit('chainChanged', id);
+      if (id !== known) this.#emit('chainChanged', id);
     };
-    await this.#member.follow(['entries'], compare);
+    await compare();
+    await this.#member.follow(['entries'], compare).catch(() => {});
     // It may have changed before the first event.
     await compare();
   }

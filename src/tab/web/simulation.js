@@ -6,6 +6,7 @@
  *     #/simulator?seed=7&steps=300&conditions=none&orders=1200:kill:2
  */
 
+import { ignoreDoubleClicks } from '../action.js';
 import { chain } from '../chain.js';
 import { cluster, verdict, watchCluster } from '../cluster.js';
 import { html, onRedraw, redraw, render } from '../draw.js';
@@ -40,7 +41,9 @@ class SimulatedNode {
 
   subscribe(_, listener) {
     this.#listener = listener;
-    this.#shown = '';
+    // A run that is paused or has ended sends no further state.
+    const state = JSON.parse(this.#shown || 'null');
+    queueMicrotask(() => this.#tell(state));
     return () => (this.#listener = undefined);
   }
 
@@ -48,6 +51,10 @@ class SimulatedNode {
     const text = JSON.stringify(state);
     if (text === this.#shown) return;
     this.#shown = text;
+    this.#tell(state);
+  }
+
+  #tell(state) {
     const listener = this.#listener;
     if (!state) this.#listener = undefined;
     listener?.(state);
@@ -75,11 +82,20 @@ function readAddress() {
 
 const hashOf = (wanted) => `#/simulator?${new URLSearchParams(wanted).toString().replaceAll('%3A', ':').replaceAll('%2C', ',')}`;
 
+const isCount = (text) => /^\d+$/.test(text) && BigInt(text) < 2n ** 64n;
+
 function begin() {
   address = readAddress();
   [seen, lines, time, isRunning, fault] = [{}, [], 0, true, undefined];
   cluster.journal.length = 0;
-  ask({ address: { ...address, seed: Number(address.seed), steps: Number(address.steps) } });
+  const wrong = ['seed', 'steps'].find((name) => !isCount(address[name]));
+  if (wrong) {
+    seen = { problem: `The ${wrong} in the address must be a whole number below 2^64.` };
+    return redraw();
+  }
+  // A JavaScript number would round a large seed.
+  const { seed, steps, conditions, orders } = address;
+  return ask({ address: `{"seed":${BigInt(seed)},"steps":${BigInt(steps)},${JSON.stringify({ conditions, orders }).slice(1)}` });
 }
 
 function ask(message = {}) {
@@ -137,7 +153,7 @@ const controls = () => html`<p class="actions">
   ${!seen.report && html`<button class="strong" @click=${() => ((isRunning = !isRunning), redraw())}>${isRunning ? 'Pause' : 'Go on'}</button>`}
   ${!seen.report && html`<button @click=${() => ([time, isRunning] = [END_MS, true])}>To the end</button>`}
   <select class="gap" aria-label="Speed" @change=${({ target }) => (speed = Number(target.value))}>${SPEEDS.map(([value, name]) => html`<option value=${value} ?selected=${value === speed}>${name}</option>`)}</select>
-  <a href=${hashOf({ ...address, seed: Number(address.seed) + 1, orders: '' })}>Next seed</a>
+  <a href=${hashOf({ ...address, seed: isCount(address.seed) ? BigInt(address.seed) + 1n : 1, orders: '' })}>Next seed</a>
   <a href=${hashOf({ ...address, orders: '', conditions: address.conditions === 'none' ? '' : 'none' })}>${address.conditions === 'none' ? 'With faults from the seed' : 'Without faults from the seed'}</a>
 </p>`;
 
@@ -160,7 +176,7 @@ function view() {
           <div><dt>Answers</dt><dd>${grouped((seen.report ?? seen).operations?.[1] ?? 0)}</dd></div>
         </dl>
       </header>
-      ${lanes()}
+      ${lanes({ linksBlocks: false })}
       ${controls()}
       ${!seen.report && faults()}
       <section class="lesson"><h2>The same run again</h2>
@@ -175,6 +191,7 @@ function view() {
 document.title = 'simulator · praline';
 onRedraw(() => render(view(), document.body));
 addEventListener('hashchange', () => (location.hash.startsWith('#/simulator') ? begin() : location.reload()));
+ignoreDoubleClicks();
 begin();
 watchCluster();
 requestAnimationFrame(frame);

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { freePorts } from '../lib/serve.mjs';
 import { TabCluster, push, rpc } from './cluster.mjs';
 
 const folder = mkdtempSync(join(tmpdir(), 'praline-mixed-'));
@@ -14,9 +15,9 @@ let tabs;
 let native;
 
 before(async () => {
-  cluster = await TabCluster.start(['--native', '1'], { cwd: folder });
+  const port = await freePorts(2);
+  cluster = await TabCluster.start(['--native', '1', '--native-port', `${port}`, '--native-peer-port', `${port + 1}`], { cwd: folder });
   tabs = await Promise.all([0, 1].map((slot) => cluster.open(slot)));
-  const [, port] = /Listening on 127\.0\.0\.1:(\d+)/.exec(cluster.server.output);
   native = async (method, ...params) => {
     const body = JSON.stringify({ jsonrpc: '2.0', id: 1, method, params });
     const response = await fetch(`http://127.0.0.1:${port}`, { method: 'POST', headers: { 'content-type': 'application/json' }, body });
@@ -54,7 +55,7 @@ test('each member executes the blocks of all others and comes to the same roots 
 
 test('the address of the native member says that no tab runs it', async () => {
   const tab = await cluster.browser.open(cluster.url(0).replace('#0', '#2'));
-  await tab.shows('Member #2 does not run in a tab');
+  await tab.shows('Member #2 does not run in a tab. It is a native node');
   await tab.close();
 });
 
@@ -62,4 +63,15 @@ test('an entry of a tab is read at the native port', async () => {
   const { value } = await push(tabs[0], 'from a tab', 7);
   assert.equal(value, 7);
   assert.equal((await native('cluster_get', 'from a tab')).value, 7);
+});
+
+test('the tabs carry on after a kill of the native member', async () => {
+  await tabs[0].show();
+  await tabs[0].shows('Add to wallet');
+  await rpc(tabs[0], 'cluster_kill', 'tab2');
+  await cluster.server.until(/the tabs carry on/g);
+  await tabs[0].shows('tab2 is down');
+  await tabs[0].until(() => window.mokka.logApi.push('after the kill', 8));
+  assert.equal((await rpc(tabs[1], 'cluster_get', 'after the kill')).value, 8);
+  assert.equal((await cluster.server.stop()).code, 0);
 });

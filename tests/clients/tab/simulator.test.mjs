@@ -41,3 +41,17 @@ test('a run in a tab is event by event the run of the program (safety)', async (
   const { stdout } = await promisify(execFile)(join(dirname(praline), 'simulator'), Object.entries(flags).filter(([, value]) => value).map(([name, value]) => `--${name}=${value}`));
   assert.match(stdout, new RegExp(`digest ${digest}`));
 });
+
+test('the end of a run shows its last state, and its blocks lead nowhere', async () => {
+  const tab = await open('seed=9007199254740993&steps=40&orders=700:power-loss:2');
+  await tab.shows('--seed 9007199254740993');
+  await tab.evaluate(() => [...document.querySelectorAll('button')].find((it) => it.innerText === 'To the end').click());
+  await tab.shows('Nothing was lost');
+  await tab.until(() => document.querySelector('.member') && !document.querySelector('.member.down'));
+  const text = await tab.evaluate(() => document.body.innerText);
+  const entries = Number(/(\d+) entries in/.exec(text)[1]);
+  assert.ok(Number(/Raft log entry (\d+)/.exec(text)[1]) >= entries - 1, text);
+  assert.equal(await tab.evaluate(() => document.querySelectorAll('.slots a').length), 0);
+  await tab.evaluate(() => (location.hash = '#/simulator?seed=abc'));
+  await tab.shows('The seed in the address must be a whole number');
+});
