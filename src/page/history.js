@@ -8,7 +8,7 @@ import { accounts } from './names.js';
 import { age, blockLink, entryRow, whenLoaded } from './parts.js';
 import { nodeAt, via } from './rpc.js';
 
-/** @typedef {{ txs: any[], receipts: any[], lastPage: boolean }} Found */
+/** @typedef {{ txs: any[], receipts: any[], lastPage: boolean, endsAtFork?: boolean }} Found */
 
 const PAGE = 25;
 /** The first search of a long chain executes its blocks, and may need several requests. */
@@ -22,16 +22,21 @@ async function search(address, before) {
       const params = [address, before, PAGE];
       return await nodeAt(via.url).request('ots_searchTransactionsBefore', params, TIMEOUT_MS);
     } catch (error) {
-      const canContinue = /** @type {Error} */ (error).message.includes('repeat it');
-      if (!canContinue || requests === REQUESTS_MAX) throw error;
+      const { message } = /** @type {Error} */ (error);
+      // Most providers cannot search their blocks.
+      if (message.includes('has no ots_search'))
+        return { txs: [], receipts: [], lastPage: true, endsAtFork: true };
+      if (!message.includes('repeat it') || requests === REQUESTS_MAX) throw error;
     }
   }
 }
 
-/** @param {string} address */
-function endNote(address, isEmpty = false) {
-  if (firstKeptBlock())
-    return `Transactions before block ${grouped(firstKeptBlock())} have been pruned.`;
+/** @type {(address: string, last: Found, isEmpty: boolean) => string} */
+function endNote(address, last, isEmpty) {
+  const first = firstKeptBlock();
+  if (first) return `Transactions before block ${grouped(first)} have been pruned.`;
+  if (last.endsAtFork)
+    return 'The forked network’s endpoint cannot list transactions from before the fork.';
   if (!isEmpty) return '';
   return `None yet. ${accounts.includes(address) ? 'The nodes can sign transactions for this account.' : ''}`;
 }
@@ -79,9 +84,9 @@ export function historyOf(address) {
       return keyed(hash, entryRow(entry, html`${blockLink(blockNumber)} ${age(blockTimestamp)}`));
     });
     /** @param {Found} found */
-    const end = ({ lastPage }) =>
-      lastPage && entries.length <= wanted
-        ? html`<p class="quiet ${rows.length > 0 && 'older'}">${endNote(address, !rows.length)}</p>`
+    const end = (found) =>
+      found.lastPage && entries.length <= wanted
+        ? html`<p class="quiet ${rows.length > 0 && 'older'}">${endNote(address, found, !rows.length)}</p>`
         : html`<p class="older"><button class="plain" @click=${showMore}>Show more</button></p>`;
     return html`${rows.length > 0 && html`<ol class="entries">${rows}</ol>`}${whenLoaded(part, end)}`;
   };

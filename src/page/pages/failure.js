@@ -11,7 +11,8 @@ import { stackTrace } from '../stack.js';
 import { Stepper } from '../stepper.js';
 import { rootCause } from '../trace.js';
 
-const EXPIRED = -32001;
+/** The errors for an id that has expired, and for one that the node can never have given out. */
+const UNKNOWN = [-32001, -32602];
 /** The tree of a long execution takes seconds, and the node has its own limit for it. */
 const TREE_TIMEOUT_MS = 120_000;
 
@@ -21,7 +22,7 @@ const expired = () => html`<section class="lesson"><h1>This failure has expired<
 /** @param {string} id */
 export function open(id) {
   const found = fixed(() => load(id));
-  const view = () => (found().error?.code === EXPIRED ? expired() : whenLoaded(found(), (/** @type {() => unknown} */ draw) => draw()));
+  const view = () => (UNKNOWN.includes(found().error?.code) ? expired() : whenLoaded(found(), (/** @type {() => unknown} */ draw) => draw()));
   return { title: 'Failed call', view };
 }
 

@@ -221,6 +221,11 @@ test('the search takes hex numbers, and hashes without 0x', async () => {
   }
 });
 
+test('an id that no failure has is explained', async () => {
+  await open('failure/0000000000000000');
+  await shows('h1', 'This failure has expired');
+});
+
 test('a pasted ABI gives forms, and dropped namesakes each keep their code', async () => {
   // Each code returns its own number.
   const runtime = (number) => `600${number}5f5260205ff3`;
@@ -298,6 +303,14 @@ test('after a restart with other accounts and with pruning, the open page says w
   await shows('section', /Transactions before block \d+ have been pruned/);
   await open('');
   await shows('h2', 'Latest transactions');
+});
+
+test('a refused single button says why', async () => {
+  await cluster.restart('--no-cheats', '--no-mining');
+  await send(node, { to: BOB });
+  await open('');
+  await button('Mine now').click();
+  await shows('.pressed .trouble', '--no-cheats');
 });
 
 test('writes through a gateway are not those of one node, and a removal is in the timeline once', async (context) => {
