@@ -332,4 +332,11 @@ test('writes through a gateway are not those of one node, and a removal is in th
   assert.doesNotMatch(lines.join(), /joined/);
 });
 
-test('nothing went wrong on the way', () => assert.deepEqual(problems, []));
+test('nothing went wrong on the way', () => {
+  // The browser itself logs a try to reconnect to a URL that a test has deleted.
+  const isExpected = (problem) => /(chain\/demo|chaos\/shaky).* response code: 404$/.test(problem);
+  assert.deepEqual(
+    problems.filter((problem) => !isExpected(problem)),
+    [],
+  );
+});
