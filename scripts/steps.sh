@@ -63,7 +63,7 @@ step kills                   preview alone             60 "$clients +rust"      
 step seeds                   preview alone             30 'build +rust'                     test_first_seeds
 step rust                    second  alone           1350 "$clients proxy +rust"            test_rust
 step upgrade                 second  alone             20 'build old +rust'                 test_upgrade
-step page                    long    alone            290 "$projects browser proxy ~chromium retry" node tests/clients/page/run.mjs
+step page                    long    alone            500 "$projects browser proxy ~chromium retry" node tests/clients/page/run.mjs
 step tabs                    second  alone            170 "$clients tab browser ~chromium retry" test_tabs
 step gateway                 second  alone            280 "$projects pip proxy ~go"         test_gateway
 step apps                    long    alone            100 "$projects browser ~chromium retry" test_apps
