@@ -21,6 +21,7 @@ struct Row {
     calls: Vec<String>,
     shows: String,
     refusal: Option<String>,
+    warning: Option<String>,
     #[serde(default)]
     needs_reset: bool,
 }
@@ -106,6 +107,13 @@ impl Row {
             return problems;
         }
         let mut node = start(dir, &edited, "--data-dir=data").await;
+        if let Some(warning) = &self.warning {
+            let said = node.stop().await;
+            if !said.contains(warning) {
+                problems.push(format!("{key}, warned: {said}"));
+            }
+            return problems;
+        }
         if self.needs_reset {
             node.ask("anvil_reset", json!([])).await;
         }

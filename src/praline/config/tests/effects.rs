@@ -38,6 +38,7 @@ cluster.founders = "0x1212121212121212121212121212121212121212121212121212121212
 cluster.reads = "local"
 display.color = "never"
 fork.headers = ["Name: value"]
+fork.own_gas_limit = 77777777
 fork.password = "secret"; fork.url = "https://eth.example"; fork.username = "me"
 fork.rules = "london"
 fork.sources = "https://sourcify.example"; fork.url = "https://eth.example"

@@ -170,11 +170,17 @@ fn empty_blocks(count: u64) -> Write {
 }
 
 /// Returns the entry for a cheat that follows a reset. It is empty if the chain refuses the cheat,
-/// or already has the account to fund: if an earlier leader began the reset, other writes may have
-/// come between.
+/// or if the account to fund has changed since the reset: if an earlier leader began the reset,
+/// other writes may have come between.
 fn after_reset(chain: &Chain, cheat: Option<Cheat>) -> Proposal {
     let is_due = |cheat: &Cheat| match cheat {
-        Cheat::SetBalance { address, .. } => matches!(chain.state().account(*address), Ok(None)),
+        Cheat::SetBalance { address, .. } => {
+            let first = chain.configured_spec().genesis.alloc.get(address);
+            let first = first.map_or_default(|account| (account.balance, account.nonce));
+            chain.state().account(*address).is_ok_and(|now| {
+                now.map_or_default(|account| (account.balance, account.nonce)) == first
+            })
+        }
         _ => chain.check_cheat(cheat).is_ok(),
     };
     let due = cheat.filter(is_due);
