@@ -397,20 +397,21 @@ async fn members_are_removed_added_and_promoted_while_the_cluster_runs() {
         Err(MembershipError::Taken { .. })
     ));
     leader.change_members(&remove, false).await.unwrap();
-    assert_eq!(voter(other), None);
+    // openraft may answer a change before it publishes the new status.
+    until("it is removed", || voter(other).is_none()).await;
     assert!(matches!(
         leader.change_members(&remove, false).await,
         Err(MembershipError::Unknown { .. })
     ));
     leader.add_numbered(other, &member, false).await.unwrap();
-    assert_eq!(voter(other), Some(false));
+    until("it is a learner", || voter(other) == Some(false)).await;
     cluster.write("two".to_owned()).await;
     cluster.all_hold(2).await;
     leader
         .change_members(&MemberChange::Promote(name), false)
         .await
         .unwrap();
-    assert_eq!(voter(other), Some(true));
+    until("it is a voter", || voter(other) == Some(true)).await;
     let follower = (1..=3).find(|id| *id != leader.id()).unwrap();
     assert!(matches!(
         cluster.at(follower).change_members(&remove, false).await,
