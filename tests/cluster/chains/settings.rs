@@ -82,11 +82,10 @@ pub(crate) async fn stored_results(cluster: &Cluster, leader: usize) -> Value {
             path == "/chain/staging" || eventually(async || earliest(&mut chain).await == 11).await,
             "{path}"
         );
-        results[path] = json!([
-            block["transactions"],
-            block["gasLimit"],
-            chain.ask("cluster_settings", json!([])).await
-        ]);
+        // These results are compared with those of versions that lack the field.
+        let mut settings = chain.ask("cluster_settings", json!([])).await;
+        settings.as_object_mut().unwrap().remove("genesisNumber");
+        results[path] = json!([block["transactions"], block["gasLimit"], settings]);
     }
     assert_eq!(earliest(&mut at(node.rpc, "/chain/staging").await).await, 0);
     assert!(node.call("chain_delete", json!(["staging"])).await.is_err());
