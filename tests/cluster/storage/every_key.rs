@@ -40,7 +40,8 @@ fn is_left_out(key: &str, kind: &str) -> bool {
     let mut rows = manual.lines().filter(|line| line.starts_with('|'));
     rows.any(|row| {
         let applies = row.starts_with("| every chain ") || row.starts_with(&format!("| {kind} "));
-        applies && row.contains(&format!("`{key}`"))
+        let keys = row.split('|').nth(2).unwrap_or_default();
+        applies && keys.contains(&format!("`{key}`"))
     })
 }
 
