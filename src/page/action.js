@@ -225,7 +225,7 @@ export function action(id, { words, other, kind = '', ...deed }) {
     <p>${words} <button ?disabled=${attempt?.busy}>${deed.verb}</button>${other && html` <button class="plain" value="other" ?disabled=${attempt?.busy}>${other.verb}</button>`}
       ${hasCommand && html`<button class="spell" type="button" title="Show as a command" aria-expanded=${String(state.showsCommand)} @click=${toggleCommand}>cast</button>`}</p>
     ${hasCommand && state.showsCommand && commandView(state)}
-    ${isOutdated && html`<small class="outdated">This result is from before your edit.</small>`}
+    ${isOutdated && html`<small class="outdated">The result below is from before your edit.</small>`}
     <output>${outcome}</output>
   </form>`,
   );

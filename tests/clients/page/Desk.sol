@@ -60,3 +60,14 @@ contract Desk {
         return amount;
     }
 }
+
+/// Has an enum among its constructor's parameters.
+contract Ticket {
+    enum Kind { Day, Season }
+
+    Kind public kind;
+
+    constructor(Kind first) {
+        kind = first;
+    }
+}

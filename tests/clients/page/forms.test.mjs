@@ -95,6 +95,14 @@ test('each other field refuses in its own words', async () => {
   assert.equal(await rpc(node, 'eth_blockNumber'), height);
 });
 
+test('a deployment takes the name of an enum’s member', async () => {
+  await open('contracts');
+  await page.getByLabel('Contract', { exact: true }).selectOption({ label: 'Ticket' });
+  await submit('Day | Season', 'Deploy', { arg0: 'Season' }, 'Deployed at');
+  const [{ contractAddress }] = await rpc(node, 'eth_getBlockReceipts', 'latest');
+  assert.equal(BigInt(await rpc(node, 'eth_getStorageAt', contractAddress, '0x0', 'latest')), 1n);
+});
+
 test('a result stays with its input', async () => {
   await open(`address/${DESK}/read`);
   const form = await submit('echo(', 'Read', { arg0: '8' }, '8');

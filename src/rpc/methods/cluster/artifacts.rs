@@ -13,7 +13,7 @@ use crate::{
 };
 use praline_chain::{archive::ContractsChange, command::Extension};
 use praline_replica::api::Backend;
-use praline_solidity::{ArtifactError, Directories, Publication};
+use praline_solidity::{Artifact, ArtifactError, Compiled, Directories, Publication};
 use std::sync::Arc;
 
 pub(super) const METHODS: &[Method] = methods![
@@ -41,7 +41,28 @@ async fn list(call: Call) -> RpcResult {
 
 /// Returns an artifact as `{path, name, source, abi, bytecode, storageLayout}`.
 async fn artifact(call: Call, path: String) -> RpcResult {
-    read(&call, path, Directories::read, format::solidity::artifact).await
+    read(&call, path, read_with_enums, |(artifact, compiled)| {
+        format::solidity::artifact(artifact, compiled.as_deref())
+    })
+    .await
+}
+
+/// Reads an artifact. Only the sources name the members of enums, so this also finds the compiled
+/// contract if its constructor takes one.
+fn read_with_enums(
+    directories: &Directories,
+    path: &str,
+) -> Result<(Artifact, Option<Arc<Compiled>>), ArtifactError> {
+    let artifact = directories.read(path)?;
+    let mut items = artifact.abi.as_array().into_iter().flatten();
+    let constructor = items.find(|item| item["type"] == "constructor");
+    if !constructor.is_some_and(|item| item.to_string().contains("\"enum ")) {
+        return Ok((artifact, None));
+    }
+    let index = directories.listed_index();
+    let mut contracts = index.contracts().iter();
+    let own = contracts.find(|own| own.name == artifact.name && own.source == artifact.source);
+    Ok((artifact, own.cloned()))
 }
 
 /// Returns solc's source maps of the creation code and the runtime code, with their sources: `{creation, runtime,

@@ -3,7 +3,7 @@
 use super::{Json, List, Object, write_text};
 use alloy::primitives::B256;
 use praline_solidity::{
-    Artifact, Branch, Listed, Location, Sources, StackFrame, StackTrace,
+    Artifact, Branch, Compiled, Listed, Location, Sources, StackFrame, StackTrace,
     check::{Check, CheckedValue, Origin, Writer},
 };
 
@@ -24,8 +24,8 @@ pub(crate) fn artifact_list(listed: &[Listed]) -> Json {
     })
 }
 
-/// Returns the result of `cluster_artifact`.
-pub(crate) fn artifact(artifact: &Artifact) -> Json {
+/// Returns the result of `cluster_artifact`, with the enums of `compiled`.
+pub(crate) fn artifact(artifact: &Artifact, compiled: Option<&Compiled>) -> Json {
     Json::object(|o| {
         o.text("path", &artifact.path);
         o.text("name", &artifact.name);
@@ -35,6 +35,10 @@ pub(crate) fn artifact(artifact: &Artifact) -> Json {
         text_or_null(o, "bytecode", artifact.bytecode.as_deref());
         let layout = artifact.storage_layout.to_string();
         o.key("storageLayout").extend_from_slice(layout.as_bytes());
+        if let Some(compiled) = compiled {
+            // The keys are texts, and writing to a Vec cannot fail.
+            let _ = serde_json::to_writer(o.key("enums"), &compiled.enums());
+        }
     })
 }
 
