@@ -14,7 +14,7 @@ let cluster;
 before(async () => {
   const text = readFileSync(join(root, 'chain-config/browser.toml'), 'utf8');
   const path = join(folder, 'tabs.toml');
-  writeFileSync(path, text.replace('[server]', '[server]\ncheats = false\nkv_entries_max = 1\nwebsockets = false'));
+  writeFileSync(path, text.replace('[server]', '[server]\ncheats = false\nfilters_max = 1\nwebsockets = false'));
   cluster = await TabCluster.start(['--config', path], { cwd: folder });
 });
 
@@ -27,8 +27,8 @@ test('tabs follow the ban of cheats and the limits of the config', async () => {
   const [tab] = await cluster.openAll();
   await assert.rejects(rpc(tab, 'anvil_mine'), /anvil_mine does not exist/);
   assert.equal(await rpc(tab, 'eth_blockNumber'), '0x0');
-  await rpc(tab, 'cluster_push', ['first', 1]);
-  await assert.rejects(rpc(tab, 'cluster_push', ['second', 2]), /kv_entries_max/);
+  await rpc(tab, 'eth_newBlockFilter');
+  await assert.rejects(rpc(tab, 'eth_newBlockFilter'), /filters_max/);
 });
 
 test('the server names exactly the settings that tabs do not follow', async () => {
