@@ -21,7 +21,9 @@ const MEASURES = /** @type {const} */ (['lines', 'functions', 'branches']);
 const included = new Set();
 /** A report is too much work to ask for one at each block. */
 const PACE = { restMs: 3000 };
-/** Counts the requests for new figures. Calls and other chains add to them without any event here. */
+/**
+ * Counts the requests for new figures. Calls and other chains add to them without any event here.
+ */
 let version = 0;
 
 function refresh() {

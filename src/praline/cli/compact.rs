@@ -45,7 +45,8 @@ pub(super) fn run(flags: CompactFlags, printer: &Printer) -> Result<(), CliError
             let line = json!({"event": "compacted", "path": dir, "bytesBefore": sizes.before, "bytesAfter": sizes.after});
             line.to_string()
         } else {
-            let (before, after) = (ByteSize(sizes.before), ByteSize(sizes.after));
+            let before = ByteSize(sizes.before);
+            let after = ByteSize(sizes.after);
             format!("Compacted `{}` from {before} to {after}", dir.display())
         };
         printer.print(Target::Stdout, text);

@@ -196,7 +196,9 @@ async fn serve(
         continues_at: continued.map(|chain| chain.head().header.number),
     }
     .print(&nodes.configured_chains(), printer);
-    if let Some(chain) = nodes.chain().filter(|_| nodes.config().keeps_wallets()) {
+    if let Some(chain) = nodes.chain()
+        && nodes.config().keeps_wallets()
+    {
         let head = chain.head().header.number;
         printer.text(format!(
             "Keeping wallets working: the chain is at block {head}"

@@ -6,13 +6,15 @@ use praline_replica::{MemberSettings, chains::ChainSettings};
 use praline_rpc::RpcSettings;
 use praline_types::MemberId;
 
-/// The number of log entries that a node without peers keeps before a checkpoint, for `praline replay`.
+/// The number of log entries that a node without peers keeps before a checkpoint, for
+/// `praline replay`.
 const KEPT_ENTRIES_ALONE: u64 = 1000;
 
-/// The heartbeat of a node without peers, which nobody hears. openraft's timer runs five times in each.
+/// The heartbeat interval of a node without peers. openraft's timer runs five times in each.
 const HEARTBEAT_ALONE_MS: u64 = 10_000;
 
-/// The size of the entries between two checkpoints with `--keep-history`. The log has at most twice as much.
+/// The size of the entries between two checkpoints with `--keep-history`. The log has at most twice
+/// as much.
 const PRUNED_PART_BYTES: u64 = 8 << 20;
 
 /// The size of the entries between two checkpoints in a tab. Its log holds up to twice as much, in
@@ -111,7 +113,8 @@ fn consensus_config(config: &Config) -> ConsensusConfig {
         election_timeout_min_ms,
         election_timeout_max_ms,
         checkpoint_every_entries: interval,
-        // Catching up by snapshot costs the whole chain; catching up by entries costs only what a peer has missed.
+        // Catching up by snapshot costs the whole chain; catching up by entries costs only what a
+        // peer has missed.
         keep_entries: match config.members.len() {
             1 => interval.min(KEPT_ENTRIES_ALONE),
             _ => interval,

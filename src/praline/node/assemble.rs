@@ -147,7 +147,8 @@ pub(super) async fn assemble(
     })
 }
 
-/// Returns a member's settings, with what its named chains need to know of the store and the process.
+/// Returns a member's settings, with what its named chains need to know of the store and the
+/// process.
 fn settings_at(
     config: &Config,
     member: MemberId,

@@ -137,7 +137,8 @@ impl Replica {
 
     /// Returns the other members; `None` for a single node and a branch.
     pub fn peers(&self) -> Option<Peers> {
-        let (members, shared) = (self.0.members.clone(), Arc::clone(&self.0.shared));
+        let members = self.0.members.clone();
+        let shared = Arc::clone(&self.0.shared);
         let contact = Arc::clone(shared.contact.get()?);
         Some(Peers {
             members,

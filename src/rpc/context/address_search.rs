@@ -151,8 +151,8 @@ impl AddressSearch<'_> {
         Ok(SearchEnd::Complete)
     }
 
-    /// Returns the first block that may have transactions. A range of empty blocks can cover millions
-    /// of spans.
+    /// Returns the first block that may have transactions. A range of empty blocks can cover
+    /// millions of spans.
     fn first_block(
         &self,
         numbers: RangeInclusive<u64>,
@@ -170,8 +170,8 @@ impl AddressSearch<'_> {
         Ok(None)
     }
 
-    /// Searches the blocks of a span that are in `numbers`. Returns why the search ends there, if it
-    /// does.
+    /// Searches the blocks of a span that are in `numbers`. Returns why the search ends there, if
+    /// it does.
     fn search_span(
         &mut self,
         span: RangeInclusive<u64>,

@@ -54,6 +54,10 @@ impl Debugger {
     /// Returns the measurements of coverage and gas, if the node makes any.
     pub(crate) fn meter(&self) -> Option<&Arc<Meter>> {
         // The constant keeps them out of the node for tabs.
-        self.meter.as_ref().filter(|_| cfg!(feature = "server"))
+        if cfg!(feature = "server") {
+            self.meter.as_ref()
+        } else {
+            None
+        }
     }
 }

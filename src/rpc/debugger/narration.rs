@@ -316,8 +316,10 @@ fn describe(
     block: &BlockRecord,
     console_callers: &B256Set,
 ) -> Vec<TransactionReport> {
-    let (view, contracts) = (local_view(context), &context.node.debugger.contracts);
-    let (host, node_limits) = (Arc::clone(&context.node.host), context.node.limits());
+    let view = local_view(context);
+    let contracts = &context.node.debugger.contracts;
+    let host = Arc::clone(&context.node.host);
+    let node_limits = context.node.limits();
     let stopwatch = Deadline::new(host, node_limits, None, NEVER_CANCELLED.clone());
     // Each report continues the replay of the one before it. Printing evicts no client's replay.
     let budget = context.node.workers.quota(Group::Local).traces.clone();

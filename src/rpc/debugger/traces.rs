@@ -68,7 +68,8 @@ pub(crate) async fn run_traced<T: Send + 'static>(
     timeout: Option<Duration>,
     run: impl FnOnce(&View, TraceLimits<'_>, &Limits) -> Result<T, RpcError> + Send + 'static,
 ) -> Result<T, RpcError> {
-    let (host, mut limits) = (Arc::clone(&call.node.host), call.node.limits().clone());
+    let host = Arc::clone(&call.node.host);
+    let mut limits = call.node.limits().clone();
     limits.call_gas = limits.call_gas.of(call.group());
     let budget = call.memory().traces.clone();
     let (replays, archive) = (

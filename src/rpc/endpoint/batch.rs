@@ -43,7 +43,8 @@ impl Endpoint {
         if let Err(error) = layers.try_for_each(|layer| layer.admit_batch(requests.len())) {
             return Some(self.refuse_batch(&requests, error));
         }
-        let (limits, budget) = (self.context.node.limits(), &caller.quota.responses);
+        let limits = self.context.node.limits();
+        let budget = &caller.quota.responses;
         let ids = requests.iter().map(|call| id_bytes(call, limits));
         let memory = match ResponseMemory::for_batch(budget, limits.response_bytes, ids) {
             Ok(memory) => memory,

@@ -24,12 +24,11 @@ impl RpcServer {
 impl Reports {
     /// Returns the coverage of all members in lcov's format with its warnings, if it is measured.
     pub async fn lcov(&self) -> Option<(String, Vec<String>)> {
-        let (node, meter) = (&self.0.node, self.0.node.debugger.meter()?);
+        let node = &self.0.node;
+        let meter = self.0.node.debugger.meter()?;
         let sum = meter.sum::<Coverage>(Occasion::End, false).await?;
-        let (contracts, scope) = (
-            Arc::clone(&node.debugger.contracts),
-            meter.scope(None, None).ok()?,
-        );
+        let contracts = Arc::clone(&node.debugger.contracts);
+        let scope = meter.scope(None, None).ok()?;
         let write = move || {
             let report = sum.report(&contracts.listed_project(), &scope);
             (report.lcov(), with_gaps(sum.warnings, report.gaps))
@@ -39,12 +38,11 @@ impl Reports {
 
     /// Returns the gas of all members with its warnings, if it is measured.
     pub async fn gas(&self) -> Option<(Vec<GasRow>, Vec<String>)> {
-        let (node, meter) = (&self.0.node, self.0.node.debugger.meter()?);
+        let node = &self.0.node;
+        let meter = self.0.node.debugger.meter()?;
         let sum = meter.sum::<GasUsage>(Occasion::End, false).await?;
-        let (contracts, scope) = (
-            Arc::clone(&node.debugger.contracts),
-            meter.scope(None, None).ok()?,
-        );
+        let contracts = Arc::clone(&node.debugger.contracts);
+        let scope = meter.scope(None, None).ok()?;
         let write = move || {
             let (rows, gaps) = sum.rows(&contracts.project(), &scope);
             (rows, with_gaps(sum.warnings, gaps))

@@ -6,7 +6,10 @@ let lastWords = '';
 globalThis.pralineHost = { print: (_, text) => (lastWords = text) };
 const ready = init({ module_or_path: new URL('./simulator_bg.wasm', import.meta.url) });
 
-/** A run that has ended has no state to show. So it advances in steps, and keeps that of the last one. */
+/**
+ * A run that has ended has no state to show. So it advances in steps, and keeps that of the last
+ * one.
+ */
 const STEP_MS = 50;
 const LINES_MAX = 100;
 let reached = 0;

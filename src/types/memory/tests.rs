@@ -68,7 +68,8 @@ fn a_shortage_names_what_is_missing_and_the_largest_user() {
 
 #[test]
 fn a_smaller_cluster_does_not_lower_the_copies_of_a_larger_one() {
-    let (one, three) = (budget::<100>(1), budget::<100>(3));
+    let one = budget::<100>(1);
+    let three = budget::<100>(3);
     three.measure_with(|| None, 1);
     assert_eq!(three.write_bytes(MIB), 3 * one.write_bytes(MIB));
 }
@@ -106,7 +107,8 @@ fn executions_take_turns_under_pressure_and_one_always_runs() {
 fn traces_share_a_limit_but_always_get_their_minimum() {
     let budget = budget::<1000>(1);
     budget.set_shares(100, 20 * MIB);
-    let (mut first, mut second) = (budget.trace_share(), budget.trace_share());
+    let mut first = budget.trace_share();
+    let mut second = budget.trace_share();
     assert!(first.grow(18 * MIB));
     assert!(!second.grow(3 * MIB));
     drop(first);

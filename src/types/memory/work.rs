@@ -163,7 +163,8 @@ impl Budget {
         entry_bytes * ENTRY_COPIES * self.members.load(Relaxed)
     }
 
-    /// Fails if a group of clients that holds this much has to let go of what it has just allocated.
+    /// Fails if a group of clients that holds this much has to let go of what it has just
+    /// allocated.
     pub fn check_held(&self, held_bytes: usize) -> Result<(), Shortage> {
         if held_bytes <= SMALL_BYTES {
             return Ok(());
@@ -172,8 +173,8 @@ impl Budget {
             .map_or(Ok(()), |free| self.check_large(free, 0, held_bytes))
     }
 
-    /// Asks for the memory with which the members of the process can finish a load, whose entries have
-    /// `entry_bytes` in all, and add `state_bytes` to the chain.
+    /// Asks for the memory with which the members of the process can finish a load, whose entries
+    /// have `entry_bytes` in all, and add `state_bytes` to the chain.
     pub fn reserve_load(
         &'static self,
         state_bytes: usize,

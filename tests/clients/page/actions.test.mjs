@@ -83,7 +83,9 @@ async function useButton({ row, verb, name = verb, question, says }) {
   return result.locator('code').textContent();
 }
 
-/** `prepare` makes the start and returns the route, and `observe` reads the state at another node. */
+/**
+ * `prepare` makes the start and returns the route, and `observe` reads the state at another node.
+ */
 async function compare(description, url, prepare, observe) {
   usedVerbs.add(description.verb);
   const route = await prepare();

@@ -38,7 +38,9 @@ async function readLevel(page) {
   await form.locator('output .amount').waitFor();
 }
 
-/** Compares each open page with a fresh load from `url`. The pages in `changed` must have changed. */
+/**
+ * Compares each open page with a fresh load from `url`. The pages in `changed` must have changed.
+ */
 async function compareAll(url, changed) {
   for (const [name, opened] of open) {
     await fresh.page.goto('about:blank');

@@ -1,4 +1,5 @@
-// Real data in forms and lists: what fields accept and refuse, long values, and results that are no success.
+// Real data in forms and lists: what fields accept and refuse, long values, and results that are no
+// success.
 
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';

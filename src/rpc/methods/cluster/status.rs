@@ -199,7 +199,8 @@ async fn info(call: Call) -> RpcResult {
 
 /// Returns all state that the cluster has fetched from the upstream node, in the format of `--fork-facts`.
 async fn fork_facts(call: Call) -> RpcResult {
-    let (chain, limit) = (call.chain().await?, call.node.limits().response_bytes);
+    let chain = call.chain().await?;
+    let limit = call.node.limits().response_bytes;
     call.run(move || {
         let record = chain.fork_record().ok_or_else(|| {
             RpcError::server("this chain forks no live network; start it with `--fork-url`")

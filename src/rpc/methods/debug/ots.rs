@@ -237,7 +237,8 @@ async fn search(
             found.push((block, indexes));
             Ok(ControlFlow::Continue(()))
         })?;
-        // A client continues at the last transaction of a page, so an empty one would end its search.
+        // A client continues at the last transaction of a page, so an empty one would end its
+        // search.
         if end == SearchEnd::Limit && found.is_empty() {
             return Err(RpcError::server(format!(
                 "the search stopped after {} blocks with transactions (`server.trace_filter_blocks_max`); repeat it to search further",

@@ -52,7 +52,8 @@ async fn clear(call: Call, address: Option<Address>) -> RpcResult {
 
 /// Returns `[{address, dataPrefix, data, reverts}]`, of one address or of all.
 async fn list(call: Call, address: Option<Address>) -> RpcResult {
-    let (chain, limit) = (call.chain().await?, call.node.limits().response_bytes);
+    let chain = call.chain().await?;
+    let limit = call.node.limits().response_bytes;
     call.run(move || {
         let (mut all, mut bytes) = (Vec::new(), 0);
         for address in address.map_or_else(|| chain.mocked_addresses(), |address| vec![address]) {

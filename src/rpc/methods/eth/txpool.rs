@@ -76,7 +76,8 @@ pub(super) async fn show(
     call: Call,
     write: impl FnOnce(&Chain) -> RpcResult + Send + 'static,
 ) -> RpcResult {
-    let (chain, limit) = (call.chain().await?, call.node.limits().response_bytes);
+    let chain = call.chain().await?;
+    let limit = call.node.limits().response_bytes;
     let _memory = reserve_for(chain.pool().iter(), limit)?;
     call.run(move || write(&chain)).await
 }

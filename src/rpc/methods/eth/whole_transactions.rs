@@ -27,7 +27,8 @@ pub(super) fn unmarked(id: &str) -> Option<String> {
 pub(super) async fn of_hashes(call: &Call, hashes: &Json) -> RpcResult {
     let hashes: Vec<B256> = serde_json::from_slice(hashes.as_bytes())
         .map_err(|_| RpcError::invalid_argument(0, "this is no filter of pending transactions"))?;
-    let (view, limit) = (call.view().await?, call.node.limits().response_bytes);
+    let view = call.view().await?;
+    let limit = call.node.limits().response_bytes;
 
     let mut found = vec![b'['];
     for hash in hashes {

@@ -40,7 +40,8 @@ pub(super) async fn respond(
     shared: &Shared,
     link: &Link,
 ) -> Response<Parts> {
-    let (limits, memory) = (&endpoint.node().limits(), shared.incoming(caller));
+    let limits = endpoint.node().limits();
+    let memory = shared.incoming(caller);
     let key = request.headers().get(IDEMPOTENCY_KEY);
     let key = key.map(HeaderValue::as_bytes).filter(|key| !key.is_empty());
     // A token that this member cannot confirm gets status 503, too.

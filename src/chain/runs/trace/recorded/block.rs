@@ -304,7 +304,8 @@ impl<'a> RecordedBlock<'a> {
         Ok(reverted.map_or_default(|top| top.output))
     }
 
-    /// Returns the senders and recipients of all frames, each once per transaction and with its index.
+    /// Returns the senders and recipients of all frames, each once per transaction and with its
+    /// index.
     pub fn addresses(&self, limits: TraceLimits<'_>) -> Result<Vec<(Address, usize)>, TraceError> {
         let mut found = Vec::new();
         for (index, trace) in self.traces.iter().enumerate() {

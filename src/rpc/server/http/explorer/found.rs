@@ -64,7 +64,8 @@ pub(super) async fn describe<T: Send + 'static>(
     write: impl FnOnce(&Place) -> T + Send + 'static,
 ) -> Result<T, RpcError> {
     let read = |call: Call| async move {
-        let (lookup, contracts) = (call.lookup(), Arc::clone(&call.node.debugger.contracts));
+        let lookup = call.lookup();
+        let contracts = Arc::clone(&call.node.debugger.contracts);
         let call_gas = call.node.limits().call_gas.of(call.group());
         let read = call.run_on_view(move |view| {
             let (project, code) = (
