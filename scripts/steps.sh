@@ -61,9 +61,9 @@ step browser                 named   install            1 ''                    
 step unit                    preview alone            120 'build +rust'                     rust_tests --exclude simulator --lib --
 step kills                   preview alone             60 "$clients +rust"                  test_kills
 step seeds                   preview alone             30 'build +rust'                     test_first_seeds
-step rust                    second  alone           1350 "$clients proxy +rust"            test_rust
+step rust                    second  alone           1650 "$clients proxy +rust"            test_rust
 step upgrade                 second  alone             20 'build old +rust'                 test_upgrade
-step page                    long    alone            500 "$projects browser proxy ~chromium retry" node tests/clients/page/run.mjs
+step page                    long    alone            420 "$projects browser proxy ~chromium retry" node tests/clients/page/run.mjs
 step tabs                    second  alone            170 "$clients tab browser ~chromium retry" test_tabs
 step gateway                 second  alone            280 "$projects pip proxy ~go"         test_gateway
 step apps                    long    alone            100 "$projects browser ~chromium retry" test_apps
