@@ -32,8 +32,17 @@ export function slotOfKeys(name, addressOf) {
   return slot;
 }
 
+/** Reads a mapping's key as an explanation writes it. */
+function keyOf({ type, choices }, text, addressOf) {
+  if (type === 'address') return addressOf(text);
+  if (type === 'bool') return text === 'true';
+  if (text.startsWith('"')) return JSON.parse(text);
+  const choice = choices?.indexOf(text.replace(/.*\./, '')) ?? -1;
+  return choice >= 0 ? choice : text;
+}
+
 /** Returns how a variable is read from its slot's word. */
-function readerOf({ name, slot }, { layout, addressOf }) {
+async function readerOf({ name, slot }, { layout, addressOf }) {
   const [isBare, low = 0, high = 255] =
     /^slot \w+(?:\[.*\](?:\+\d+)?)?(?:, bits (\d+) to (\d+))?$|\(EIP-1967\)$/.exec(name) ?? [];
   if (isBare && name.includes('['))
@@ -41,7 +50,8 @@ function readerOf({ name, slot }, { layout, addressOf }) {
   if (isBare) return (word) => BigInt.asUintN(high - low + 1, word >> BigInt(low));
   const roles = name.match(/(?<=\[)[A-Z_]+(?=\])/g) ?? [];
   const constants = new Map(roles.map((role) => [BigInt(id(role)), role]));
-  const place = placeOf({ ...layout, constants }, name.replace(/\.length$/, ''), addressOf);
+  const readKey = (param, text) => keyOf(param, text, addressOf);
+  const place = await placeOf({ ...layout, constants }, name.replace(/\.length$/, ''), readKey);
   assert.equal(place.slot, BigInt(slot), 'the name has this slot');
   return (word) => {
     const [digits, type] = [partOf(word, place), abiTypeOf(place.type)];
@@ -95,7 +105,7 @@ const TRUTHS = {
     const { node, block, context, changes } = failure;
     assert.equal(value.address, context.to ?? value.address);
     if (!failure.layout && !value.name.startsWith('slot ')) return undefined;
-    const read = readerOf(value, failure);
+    const read = await readerOf(value, failure);
     const before = read(
       BigInt(
         await node.call(
