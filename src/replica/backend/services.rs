@@ -89,7 +89,7 @@ impl Replica {
         self.0.router.fetcher.own.clone()
     }
 
-    /// Returns the chain of [`Backend::read`] with its history, from which branches can begin.
+    /// Returns the chain after a read barrier, with its history, from which branches can begin.
     pub fn branch_point(&self) -> BoxFuture<'_, Result<BranchPoint, BranchError>> {
         Box::pin(async move {
             self.read().await?;

@@ -33,7 +33,7 @@ pub(super) struct Members {
 }
 
 impl Members {
-    /// Makes a change; see [`super::api::Backend::change_members`].
+    /// Changes the members or the leader.
     pub(super) async fn change(&self, change: MemberChange) -> Result<MemberId, MembershipError> {
         if self.configured.members.len() == 1 && self.membership().members.len() <= 1 {
             return Err(MembershipError::Alone);

@@ -6,7 +6,7 @@ use praline_types::{LogIndex, MemberId};
 use std::time::Duration;
 
 impl Router {
-    /// See [`crate::api::Backend::ask_observer`].
+    /// See `Replica::ask_observer`.
     pub(crate) async fn ask_observer(
         &self,
         member: MemberId,

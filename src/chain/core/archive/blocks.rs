@@ -90,7 +90,7 @@ impl History for Archive {
 }
 
 impl Archive {
-    /// Returns a block of the chain by its number. A pruned block is an [error](StoreError::pruned).
+    /// Returns a block of the chain by its number. A pruned block is [`StoreError::Pruned`].
     pub fn block_by_number(&self, number: u64) -> Result<Option<Arc<BlockRecord>>, StoreError> {
         let block = self.stored_block(number)?;
         // The horizon moves before anything is deleted, so it is read last.
