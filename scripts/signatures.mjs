@@ -16,24 +16,29 @@ const root = join(import.meta.dirname, '..');
 const require = createRequire(join(root, 'tests/projects/package.json'));
 
 /**
- * The files of each package that have ABIs. Solady and Permit2 have only sources, which are
- * compiled.
+ * The files of each package that have ABIs, or else the sources to compile. Older versions are here
+ * because their contracts are still deployed.
  * @type {Record<string, RegExp>}
  */
 const PACKAGES = {
   '@aave/core-v3@1.19.3': /^artifacts\/.*\/IPool\.json$/,
+  '@aave-dao/aave-v3-origin@3.6.0':
+    /^src\/contracts\/(interfaces\/IPool|protocol\/libraries\/helpers\/Errors)\.sol$/,
+  '@account-abstraction/contracts@0.6.0': /^artifacts\/EntryPoint\.json$/,
+  '@account-abstraction/contracts@0.7.0': /^artifacts\/EntryPoint\.json$/,
   '@account-abstraction/contracts@0.8.0': /^artifacts\/\w+\.json$/,
   '@openzeppelin/contracts@4.9.6': /^build\/contracts\/\w+\.json$/,
   '@openzeppelin/contracts@5.0.2': /^build\/contracts\/\w+\.json$/,
   '@openzeppelin/contracts@5.7.0': /^build\/contracts\/\w+\.json$/,
   '@safe-global/safe-smart-account@1.5.0': /\/(Safe|SafeProxyFactory|MultiSend)\.json$/,
+  '@uniswap/swap-router-contracts@1.3.1': /^artifacts\/.*\/SwapRouter02\.json$/,
   '@uniswap/universal-router@2.1.0': /\/UniversalRouter\.json$/,
   '@uniswap/v2-core@1.0.1': /^build\/IUniswap\w+\.json$/,
   '@uniswap/v2-periphery@1.1.0-beta.0': /^build\/IUniswapV2Router02\.json$/,
   '@uniswap/v3-core@1.0.1': /^artifacts\/contracts\/interfaces\/.*\/I\w+\.json$/,
   '@uniswap/v3-periphery@1.4.4': /\/(ISwapRouter|IQuoterV2|INonfungiblePositionManager)\.json$/,
   '@uniswap/v4-core@1.0.2':
-    /^out\/(PoolManager|IHooks|IUnlockCallback|CustomRevert|Currency|Hooks|LPFeeLibrary|Pool|Position|SafeCast|SqrtPriceMath|TickBitmap|TickMath)\.sol\/\w+\.json$/,
+    /^out\/(PoolManager|IHooks|IUnlockCallback|CustomRevert|Currency|Hooks|LPFeeLibrary|Pool|Position|SafeCast|SqrtPriceMath|TickBitmap|TickMath)\.sol\/\w+\.json$|^lib\/forge-std\/src\/interfaces\/IMulticall3\.sol$/,
   '@uniswap/v4-periphery@1.0.3':
     /^foundry-out\/(IPositionManager|IV4Quoter|IV4Router|SlippageCheck)\.sol\/|^lib\/permit2\/src\/Permit2\.sol$/,
   'solady@0.1.26': /^src\/(accounts|auth|tokens|utils)\/\w+\.sol$/,
