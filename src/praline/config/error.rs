@@ -140,6 +140,7 @@ pub(crate) enum Problem {
     #[error("give either `secret_key` or `key_file`, not both")]
     TwoSecrets,
     #[error("others can read it (mode {0:03o}); run `chmod 600` on it")]
+    #[cfg(unix)]
     KeyFileMode(u32),
     #[error(
         "cannot be read: {0}. A member whose key is lost needs `praline member remove`, and then `praline member add` with a new key"

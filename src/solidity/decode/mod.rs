@@ -137,7 +137,7 @@ impl Accounts for CallContext<'_> {
             input: Bytes::copy_from_slice(input).into(),
             ..TransactionRequest::default()
         };
-        Some(call(self, &request, None, None).ok()?.output)
+        Some(call(self, &request, None, None, false).result.ok()?.output)
     }
 }
 

@@ -5,23 +5,15 @@ use alloy::rpc::types::{AccessList, TransactionRequest, state::StateOverride};
 use revm::context::result::ExecutionResult;
 use revm_inspectors::access_list::AccessListInspector;
 
+/// An access list, the gas used with it, and the call's error.
+type Listed = (AccessList, u64, Option<String>);
+
 /// Returns a call's access list, the gas used with it, and the error if the call failed.
 ///
 /// Repeats the call until a run with the list accesses exactly what is in the list. The sender, the called contract and
 /// the precompiles are always warm, so they are listed only with storage slots.
+/// `record_console` adds the console's lines.
 pub fn create_access_list(
-    context: &CallContext<'_>,
-    request: &TransactionRequest,
-    state_overrides: Option<&StateOverride>,
-) -> Result<(AccessList, u64, Option<String>), CallError> {
-    access_list_with_console(context, request, state_overrides, false).result
-}
-
-/// An access list, the gas used with it, and the call's error.
-type Listed = (AccessList, u64, Option<String>);
-
-/// Does the same as [`create_access_list`]; `record_console` adds the console's lines.
-pub fn access_list_with_console(
     context: &CallContext<'_>,
     request: &TransactionRequest,
     state_overrides: Option<&StateOverride>,

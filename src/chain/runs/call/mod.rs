@@ -40,7 +40,6 @@ use praline_chain_core::{
 };
 use revm::context::result::{ExecutionResult, Output};
 
-pub use access_list::access_list_with_console;
 pub use access_list::create_access_list;
 pub use estimate::{Precision, estimate_gas};
 pub use {default_gas::default_gas, halt::HaltKind, later_blocks::LaterBlocks};
@@ -127,18 +126,8 @@ pub struct CallResult {
     pub created: Option<Address>,
 }
 
-/// Runs a call (`eth_call`). Its gas limit is the gas cap, or less if the request says so.
-pub fn call(
-    context: &CallContext<'_>,
-    request: &TransactionRequest,
-    state_overrides: Option<&StateOverride>,
-    block_overrides: Option<&BlockOverrides>,
-) -> Result<CallResult, CallError> {
-    call_with_console(context, request, state_overrides, block_overrides, false).result
-}
-
 /// Does what [`call`] does, if that takes some milliseconds at most. Returns `None` if it may take longer, and if the
-/// call may print on Solidity's console: [`call_with_console`] is then needed.
+/// call may print on Solidity's console: [`call`] is then needed.
 pub fn call_briefly(
     context: &CallContext<'_>,
     request: &TransactionRequest,
@@ -178,8 +167,9 @@ impl<T> WithConsole<Result<T, CallError>> {
     }
 }
 
-/// Does the same as [`call`]; `record_console` adds the console's lines.
-pub fn call_with_console(
+/// Runs a call (`eth_call`). Its gas limit is the gas cap, or less if the request says so.
+/// `record_console` adds the console's lines.
+pub fn call(
     context: &CallContext<'_>,
     request: &TransactionRequest,
     state_overrides: Option<&StateOverride>,

@@ -94,7 +94,7 @@ fn run(node: &TestNode, to: Address, input: &[u8]) -> Result<Bytes, Bytes> {
         input: Bytes::copy_from_slice(input).into(),
         ..TransactionRequest::default()
     };
-    match call(&context, &request, None, None) {
+    match call(&context, &request, None, None, false).result {
         Ok(result) => Ok(result.output),
         Err(CallError::Reverted { data, .. }) => Err(data),
         Err(error) => panic!("{error}"),

@@ -134,7 +134,9 @@ fn find_slot(
     let value = match amount {
         Amount::Exact(value) => value,
         Amount::Added(more) => {
-            let output = run_call(context, &request, None, None)?.output;
+            let output = run_call(context, &request, None, None, false)
+                .result?
+                .output;
             let Ok(current) = U256::abi_decode(&output) else {
                 return Ok(None);
             };
@@ -153,7 +155,7 @@ fn find_slot(
         spec: &spec,
         ..*context
     };
-    let (touched, _, _) = create_access_list(&with_lists, &request, None)?;
+    let (touched, _, _) = create_access_list(&with_lists, &request, None, false).result?;
     let own = touched.0.iter().filter(|item| item.address == token);
     for slot in own.flat_map(|item| &item.storage_keys) {
         // One match may be a coincidence, so test a second value.
@@ -189,6 +191,7 @@ fn returns_value(
         ..AccountOverride::default()
     };
     let overrides: StateOverride = std::iter::once((token, overridden)).collect();
-    run_call(context, request, Some(&overrides), None)
+    run_call(context, request, Some(&overrides), None, false)
+        .result
         .is_ok_and(|result| result.output.as_ref() == B256::from(wanted).as_slice())
 }

@@ -162,7 +162,7 @@ async fn run_call(
             })?;
             return Ok((called, Some(tree)));
         }
-        let called = call::call_with_console(context, request, state, block, console);
+        let called = call::call(context, request, state, block, console);
         Ok((called, None))
     })
     .await?;
@@ -256,7 +256,7 @@ async fn create_access_list(
     );
     let (own, console) = (Arc::clone(&asked), call.printer().wants_console());
     let listed = run_at(&call, id, asked.request.gas, move |context| {
-        Ok(call::access_list_with_console(
+        Ok(call::create_access_list(
             context,
             &own.request,
             own.state.as_ref(),

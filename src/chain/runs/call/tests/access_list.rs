@@ -5,7 +5,7 @@ fn an_access_list_has_all_accessed_slots() {
     // SLOAD(1), BALANCE(EMPTY), BALANCE(precompile 4), BALANCE(sender).
     let state = TestState::new(&hex!("6001545060ee315060043150333150"));
     let (list, gas_used, error) = state
-        .in_context(|context| create_access_list(context, &to_contract(), None))
+        .in_context(|context| create_access_list(context, &to_contract(), None, false).result)
         .unwrap();
     let expected = AccessList(vec![
         AccessListItem {
@@ -28,7 +28,7 @@ fn an_access_list_follows_the_way_that_a_call_takes_with_it() {
     // SLOAD(SLOAD(1)): the first run finds the second slot.
     let state = TestState::new(&hex!("60015454"));
     let (list, ..) = state
-        .in_context(|context| create_access_list(context, &to_contract(), None))
+        .in_context(|context| create_access_list(context, &to_contract(), None, false).result)
         .unwrap();
     assert_eq!(
         list.0[0].storage_keys,
@@ -42,7 +42,7 @@ fn an_access_list_of_a_failing_call_has_the_reason() {
         let request = to_contract().gas_limit(100_000);
         let state = TestState::new(code);
         state
-            .in_context(|context| create_access_list(context, &request, None))
+            .in_context(|context| create_access_list(context, &request, None, false).result)
             .unwrap()
     };
     let (found, _, error) = list(&hex!("6001545f5ffd"));

@@ -126,9 +126,17 @@ fn an_estimate_covers_what_an_inner_call_must_have() {
     state.in_context(|context| {
         let estimate = estimate_of(context, &to_contract(), Some(&overrides)).unwrap();
         let request = to_contract().gas_limit(estimate);
-        assert!(call(context, &request, Some(&overrides), None).is_ok());
+        assert!(
+            call(context, &request, Some(&overrides), None, false)
+                .result
+                .is_ok()
+        );
         let less = to_contract().gas_limit(estimate - estimate / 20);
-        assert!(call(context, &less, Some(&overrides), None).is_err());
+        assert!(
+            call(context, &less, Some(&overrides), None, false)
+                .result
+                .is_err()
+        );
     });
 }
 

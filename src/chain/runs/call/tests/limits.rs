@@ -21,8 +21,7 @@ fn console_lines_of_a_call_are_bounded_in_bytes() {
             ..to_contract()
         };
         let state = talkative(bytes);
-        let heard = state
-            .in_context(|context| call_with_console(context, &request, None, None, record_console));
+        let heard = state.in_context(|context| call(context, &request, None, None, record_console));
         assert!(heard.result.is_err(), "it never stops by itself");
         heard.console
     };
@@ -134,7 +133,9 @@ fn a_call_is_cancelled_from_another_thread() {
             gas_cap: u64::MAX,
             cancel: &state.cancel,
         };
-        let error = call(&context, &to_contract(), None, None).unwrap_err();
+        let error = call(&context, &to_contract(), None, None, false)
+            .result
+            .unwrap_err();
         assert_eq!(error.to_string(), "execution aborted");
     });
 }
@@ -155,7 +156,7 @@ fn memory_has_a_limit() {
         cancel: &NEVER_CANCELLED,
     };
     assert_eq!(
-        message(call(&context, &to_contract(), None, None)),
+        message(call(&context, &to_contract(), None, None, false).result),
         "too many bytes of EVM memory: the limit is 67108864 (`server.call_memory_bytes_max`)"
     );
     // With this gas no node would give it the memory.
@@ -164,7 +165,7 @@ fn memory_has_a_limit() {
         ..context
     };
     assert_eq!(
-        message(call(&context, &to_contract(), None, None)),
+        message(call(&context, &to_contract(), None, None, false).result),
         "out of gas"
     );
 }

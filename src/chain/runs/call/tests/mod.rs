@@ -99,7 +99,7 @@ impl TestState {
     }
 
     fn call(&self, request: &TransactionRequest) -> Result<CallResult, CallError> {
-        self.in_context(|context| call(context, request, None, None))
+        self.in_context(|context| call(context, request, None, None, false).result)
     }
 
     fn call_on(
@@ -107,7 +107,7 @@ impl TestState {
         request: &TransactionRequest,
         block: &BlockOverrides,
     ) -> Result<CallResult, CallError> {
-        self.in_context(|context| call(context, request, None, Some(block)))
+        self.in_context(|context| call(context, request, None, Some(block), false).result)
     }
 
     fn call_with(
@@ -117,7 +117,7 @@ impl TestState {
         account: AccountOverride,
     ) -> Result<CallResult, CallError> {
         let overrides = StateOverride::from_iter([(address, account)]);
-        self.in_context(|context| call(context, request, Some(&overrides), None))
+        self.in_context(|context| call(context, request, Some(&overrides), None, false).result)
     }
 
     fn estimate(&self, request: &TransactionRequest) -> Result<u64, CallError> {
@@ -463,7 +463,9 @@ fn a_state_that_cannot_be_read_is_an_error() {
             state: &Broken,
             ..*context
         };
-        let error = call(&context, &to_contract(), None, None).unwrap_err();
+        let error = call(&context, &to_contract(), None, None, false)
+            .result
+            .unwrap_err();
         assert!(matches!(error, CallError::State(_)), "{error}");
         assert!(error.to_string().contains("disk on fire"));
     });

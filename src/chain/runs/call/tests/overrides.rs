@@ -125,7 +125,8 @@ fn precompiles_can_be_moved_and_replaced() {
     );
     let overrides =
         StateOverride::from_iter([(identity, moved), (EMPTY, AccountOverride::default())]);
-    let error = state.in_context(|context| call(context, &to(EMPTY), Some(&overrides), None));
+    let error =
+        state.in_context(|context| call(context, &to(EMPTY), Some(&overrides), None, false).result);
     assert_eq!(
         message(error),
         format!("account {EMPTY} is already overridden")

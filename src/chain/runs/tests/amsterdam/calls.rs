@@ -155,7 +155,10 @@ fn calls_and_estimates_have_no_block_gas_limit_where_blocks_have_none() {
     }
     let node = node_with(Hardfork::Osaka, &[(CONTRACT, HEAVY)]);
     let asked = request(&node, CONTRACT, 0).gas_limit(200_000_000);
-    let error = in_context(&node, |context| call::call(context, &asked, None, None)).unwrap_err();
+    let error = in_context(&node, |context| {
+        call::call(context, &asked, None, None, false).result
+    })
+    .unwrap_err();
     assert!(
         error
             .to_string()
@@ -189,7 +192,9 @@ fn a_simulation_gets_more_than_geths_gas_when_it_needs_it() {
 fn the_cap_on_execution_reaches_only_predictions_of_transactions() {
     let node = running(HEAVY);
     let (heavy, gas) = (request(&node, CONTRACT, 0), 200_000_000);
-    let called = in_context(&node, |context| call::call(context, &heavy, None, None));
+    let called = in_context(&node, |context| {
+        call::call(context, &heavy, None, None, false).result
+    });
     assert!(called.unwrap().gas_used > 1 << 24);
     let fails = |call| {
         simulated(&node, vec![call], gas).unwrap().calls[0]
@@ -199,7 +204,7 @@ fn the_cap_on_execution_reaches_only_predictions_of_transactions() {
     assert!(!fails(heavy.clone()));
     assert!(fails(heavy.clone().max_fee_per_gas(1 << 32)));
     let listed = in_context(&node, |context| {
-        call::create_access_list(context, &heavy, None)
+        call::create_access_list(context, &heavy, None, false).result
     });
     assert!(listed.unwrap().2.unwrap().contains("out of gas"));
     assert!(estimate(&node, CONTRACT, 0).is_err());
@@ -213,7 +218,9 @@ fn a_priced_call_need_not_afford_a_high_gas_cap() {
     let balance: u128 = sender.unwrap().unwrap().balance.to();
     for (affordable, is_answered) in [(60_000_000, true), (40_000_000, false)] {
         let priced = request(&node, CONTRACT, 0).gas_price(balance / affordable);
-        let called = in_context(&node, |context| call::call(context, &priced, None, None));
+        let called = in_context(&node, |context| {
+            call::call(context, &priced, None, None, false).result
+        });
         assert_eq!(called.is_ok(), is_answered, "{called:?}");
     }
 }
