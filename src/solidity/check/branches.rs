@@ -125,7 +125,7 @@ impl<'a> Site<'a> {
             // Another check inside the condition may have failed: the compiler's, or an inlined
             // one.
             Some(("require" | "assert", check)) => condition_of(check)
-                .filter(|_| self.has_error_of(check.text()) || self.is_jump_of(jump, check)),
+                .filter(|_| self.has_error_of(check) || self.is_jump_of(jump, check)),
             Some(("revert", _)) => return self.guard(&around, jump),
             _ if self.fails_either_way(jump) => return None,
             _ => None,
@@ -138,7 +138,8 @@ impl<'a> Site<'a> {
     }
 
     /// Returns whether a `require` or an `assert` can have made the frame's revert data.
-    fn has_error_of(&self, check: &str) -> bool {
+    fn has_error_of(&self, statement: &Span<'_>) -> bool {
+        let check = statement.text();
         let error = condition_in(check).map_or("", |condition| &check[condition.end..]);
         let mut strings = tokens(error)
             .filter(|(_, token)| token.starts_with(['"', '\'']))
@@ -148,7 +149,7 @@ impl<'a> Site<'a> {
                 strings.any(|(_, string)| string.contains(reason))
             }
             Cause::Reason(_) => has_token(error, &[","]) && !has_token(error, &["("]),
-            Cause::CustomError { name, .. } => has_token(error, &[name]),
+            Cause::CustomError { name, .. } => statement.has_name(name),
             Cause::Panic(_) => first_word(check) == "assert",
             _ => false,
         }

@@ -161,7 +161,7 @@ fn has_doubled_sign(expression: &str, sign: &str) -> bool {
     pairs.any(|((_, first), (_, second))| first == sign && second == sign)
 }
 
-fn begins_frame(operation: &Operation) -> bool {
+pub(super) fn begins_frame(operation: &Operation) -> bool {
     is_call(operation.opcode) || matches!(operation.opcode, op::CREATE | op::CREATE2)
 }
 

@@ -97,6 +97,11 @@ impl<'a> Examiner<'a, '_, '_> {
         let (index, decision, operands) = match source {
             None => return,
             Some(Source::Call(call, offset)) => return findings.result = Some((call, offset)),
+            Some(Source::Failure(call)) => {
+                let caller = Some((site.frame.invocation.numbers.start, call));
+                let mut caught = self.caught.iter();
+                return findings.culprit = caught.find(|inner| inner.invocation.caller == caller);
+            }
             Some(Source::Comparison(result)) => (
                 result.index,
                 site.returned_at(result.index),

@@ -2,11 +2,13 @@
 //! such as a state or an error code, or a comparison that another contract has returned.
 //!
 //! *Invariant.* A jump has chosen a constant only if the side that it took pushes that constant,
-//! and its other side can go on without ever reaching that instruction.
+//! and its other side can go on without ever reaching that instruction. A variable's initial zero
+//! was chosen only by the last branch, if that has skipped an assignment because a call had failed.
 
 use super::{
     Site,
-    lookahead::{reachable_from, straight_from},
+    culprit::begins_frame,
+    lookahead::{reachable_from, sides_differ, straight_from},
     operands::is_condition,
     terms::{Kind, Term, Terms},
 };
@@ -27,6 +29,8 @@ pub(super) enum Source {
     Comparison(Rc<Term>),
     /// Inside the call with this index, which has returned it at this offset.
     Call(usize, usize),
+    /// By the failure of the call or creation with this index, whose zero it is.
+    Failure(usize),
 }
 
 /// Returns where the condition of a jump was decided, if that was not in the condition itself.
@@ -68,9 +72,34 @@ pub(super) fn behind_result(
         // A mock's code only looks up the result that a test has chosen.
         _ if is_standard(&site.frame.code, site.frame.address) => None,
         _ if result.is_constant => choice(site, terms, &result, site.operations.list.len(), 0),
+        _ if let Some(call) = failure_in(site, &result) => Some(Source::Failure(call)),
         _ if is_condition(&result) => Some(Source::Comparison(result)),
         _ => None,
     }
+}
+
+/// Returns the index of a failed call or creation, if a term is zero because that one's result is.
+fn failure_in(site: &Site<'_>, term: &Term) -> Option<usize> {
+    let factors = match term.operation() {
+        (op::MUL | op::AND, operands) => operands.iter().map(|operand| operand.bare()).collect(),
+        _ => vec![term.bare()],
+    };
+    let has_failed = |factor: &&Term| {
+        factor.value.is_zero() && begins_frame(&site.operations.list[factor.index])
+    };
+    factors.into_iter().find(has_failed).map(|call| call.index)
+}
+
+/// Returns the last branch before an operation, if it has left a variable at zero because a call
+/// had failed.
+fn skipped_assignment(site: &Site<'_>, terms: &mut Terms<'_>, before: usize) -> Option<usize> {
+    let mut jumps = site.jumps_before(before).take(JUMPS_MAX);
+    let jump = jumps.find(|jump| !site.fails_either_way(*jump))?;
+    let condition = terms.condition(jump);
+    let mut variables = condition.inputs();
+    variables.retain(|input| !input.is_constant);
+    let tests_failure = matches!(variables[..], [only] if failure_in(site, only).is_some());
+    (tests_failure && sides_differ(&site.frame.code, site.sides(jump))).then_some(jump)
 }
 
 /// Finds the last jump before an operation that has chosen one of a constant's parts. If that jump
@@ -82,6 +111,12 @@ fn choice(
     before: usize,
     depth: usize,
 ) -> Option<Source> {
+    if constant.inputs().iter().any(|input| input.value.is_zero())
+        && let Some(jump) = skipped_assignment(site, terms, before)
+    {
+        return Some(Source::Jump(jump));
+    }
+
     let code = &site.frame.code[..];
     let inputs = constant
         .inputs()
