@@ -30,6 +30,8 @@ pub(super) enum PublishError {
     Empty(PathBuf),
     #[error("artifacts that cannot be read are not published: {0}; compile again")]
     Unreadable(usize),
+    #[error("contracts that exceed the limits of a cluster are not published: {}", .0.join(", "))]
+    TooLarge(Vec<String>),
 }
 
 pub(super) fn run(flags: &PublishFlags, printer: &Printer) -> Result<(), CliError> {
@@ -52,7 +54,13 @@ async fn publish(flags: &PublishFlags, printer: &Printer) -> Result<(), PublishE
     let node = Node::new(url, LONG).map_err(failed)?;
     let index = Directories::new(directory(&flags.dir), DEFAULT_LIMIT).index();
     let bundles = index.shareable().filter_map(|contract| contract.bundle());
-    let mut bundles = (bundles.filter(|bundle| bundle.record.fault().is_none())).peekable();
+    let mut too_large = Vec::new();
+    let bundles = bundles.filter(|bundle| {
+        let fits = !bundle.is_too_large();
+        too_large.extend((!fits).then(|| format!("{:?}", bundle.record.name)));
+        fits && bundle.record.fault().is_none()
+    });
+    let mut bundles = bundles.peekable();
     let (mut request, mut bytes, mut sent) = (Publication::default(), 0, HashSet::new());
     let (mut contracts, mut added, mut incomplete) = (0, 0, Vec::new());
     while let Some(bundle) = bundles.next() {
@@ -68,13 +76,14 @@ async fn publish(flags: &PublishFlags, printer: &Printer) -> Result<(), PublishE
             bytes = 0;
         }
     }
+    drop(bundles);
     for artifact in index.unreadable() {
         printer.warning(&format!(
             "{:?} cannot be read: {}",
             artifact.path, artifact.reason
         ));
     }
-    if contracts == 0 {
+    if contracts == 0 && too_large.is_empty() {
         return Err(PublishError::Empty(flags.dir.clone()));
     }
     if let Some(first) = incomplete.first() {
@@ -92,7 +101,8 @@ async fn publish(flags: &PublishFlags, printer: &Printer) -> Result<(), PublishE
     printer.text(format!("Published {contracts} {noun}, {added} new"));
     printer.json(&json!({"contracts": contracts, "added": added}));
     match index.unreadable().len() {
-        0 => Ok(()),
+        0 if too_large.is_empty() => Ok(()),
+        0 => Err(PublishError::TooLarge(too_large)),
         count => Err(PublishError::Unreadable(count)),
     }
 }

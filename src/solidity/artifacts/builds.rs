@@ -76,7 +76,8 @@ struct Output<'a> {
 
 #[derive(Deserialize)]
 struct SourceId {
-    id: u32,
+    /// A file that another compiler has built may have none.
+    id: Option<u32>,
     #[serde(default)]
     ast: Option<Tree>,
 }
@@ -220,7 +221,7 @@ impl Build {
             let nodes = ast.into_iter().flat_map(|ast| ast.nodes);
             let imported: Vec<_> = nodes.filter_map(|node| node.absolute_path).collect();
             imports.insert(path.clone(), imported);
-            ids.insert(path, id);
+            ids.extend(id.map(|id| (path, id)));
         }
         let mut contracts = HashMap::new();
         for (path, named) in file.output.contracts {

@@ -185,9 +185,25 @@ enum Code {
     Hex(String),
     Mapped {
         object: String,
-        #[serde(default, rename = "sourceMap")]
+        #[serde(default, rename = "sourceMap", deserialize_with = "source_map_text")]
         source_map: Option<String>,
     },
+}
+
+/// Reads a source map if it is a text. Since Vyper 0.4, that compiler's maps are objects.
+pub fn source_map_text<'de, D: serde::Deserializer<'de>>(
+    json: D,
+) -> Result<Option<String>, D::Error> {
+    #[derive(Deserialize)]
+    #[serde(untagged)]
+    enum SourceMap {
+        Text(String),
+        Other(IgnoredAny),
+    }
+    Ok(match SourceMap::deserialize(json)? {
+        SourceMap::Text(text) => Some(text),
+        SourceMap::Other(_) => None,
+    })
 }
 
 impl Code {

@@ -35,6 +35,18 @@ impl Publication {
     }
 }
 
+impl Bundle {
+    /// The limit on one source or contract that a cluster remembers, bytes.
+    pub const TEXT_BYTES_MAX: usize = 8 << 20;
+
+    /// Returns whether a cluster would refuse it for its size, with all else in its publication.
+    pub fn is_too_large(&self) -> bool {
+        let sizes = || self.sources().map(|(_, text)| text.len());
+        sizes().sum::<usize>() > Self::SOURCES_BYTES_MAX
+            || (sizes().chain([self.record.encode().len()])).any(|size| size > Self::TEXT_BYTES_MAX)
+    }
+}
+
 impl Record {
     /// Returns what is wrong with a record from elsewhere. Its names reach terminals.
     pub fn fault(&self) -> Option<&'static str> {

@@ -38,6 +38,27 @@ test('all addresses of a failure are asked for at once, and a late response serv
   assert.deepEqual([await fork.names(), waiting.length], [ADDRESSES.map((address) => `Live${address.at(-1)}`).toReversed(), 10]);
 });
 
+for (const [name, status, fields, isNamed] of [
+  ['Vyper’s source map', 200, { runtimeBytecode: { sourceMap: { pc_pos_map: {} } } }, true],
+  ['a field of another form', 200, { sources: [1] }, false],
+  ['no ABI', 200, { abi: null }, false],
+  ['an error of the server', 500, {}, false],
+]) {
+  test(`a contract with ${name} hides no other one, and is asked for once`, async (t) => {
+    const odd = ADDRESSES.at(-1);
+    let requests = 0;
+    const fork = await forkWith(t, (address, response) => {
+      requests += address === odd;
+      response.writeHead(address === odd ? status : 200);
+      response.end(JSON.stringify({ ...verified(address), ...(address === odd && fields) }));
+    });
+    await fork.call('debug_stackTrace', { to: odd });
+    const others = ADDRESSES.slice(0, -1).map((address) => `Live${address.at(-1)}`);
+    assert.deepEqual(await fork.names(), [isNamed ? 'Live9' : undefined, ...others.toReversed()]);
+    assert.equal(requests, 1);
+  });
+}
+
 for (const [name, status, body, warning] of [
   ['a page', 200, () => '<html>', /not that of Sourcify's API/g],
   ['a page for a wrong path', 404, () => '<html>', /HTTP status 404/g],

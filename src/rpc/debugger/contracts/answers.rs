@@ -13,8 +13,10 @@ use std::{
 };
 use tokio::sync::Semaphore;
 
-/// The time after a failure in which nothing is asked.
+/// The time after a failure in which its key is not asked for.
 const PAUSE: Duration = Duration::from_secs(30);
+/// The number of keys that fail in a row if the server itself is at fault. All keys then pause.
+const FAILURES_OF_SERVER: usize = 3;
 /// The limits on the keys that are kept or asked for, and on those that are asked for at a time.
 const KEYS_MAX: usize = 1_024;
 const REQUESTS_MAX: usize = 12;
@@ -29,7 +31,7 @@ pub(super) enum Answer<T> {
     /// A value, with the size of its response.
     Found(T, usize),
     Nothing,
-    /// The server has failed, so the key is asked for again after a pause.
+    /// The request has failed, so the key is asked for again after a pause.
     Failed,
 }
 
@@ -43,6 +45,10 @@ struct State<K, T> {
     asked: HashMap<K, Asked<T>>,
     /// Those that are done, the oldest first, with the sizes of their responses.
     done: VecDeque<(K, usize)>,
+    /// The keys that pause, with the uptimes of their failures.
+    failed: HashMap<K, Duration>,
+    /// The uptime of the server's last answer.
+    answered_at: Duration,
     /// The uptime before which nothing is asked.
     paused_until: Duration,
 }
@@ -63,6 +69,15 @@ impl<K: Copy + Eq + Hash, T> State<K, T> {
         self.make_room();
         self.asked.insert(key, Asked::Done(value));
         self.done.push_back((key, bytes));
+    }
+
+    fn fail(&mut self, key: K, now: Duration) {
+        self.failed.retain(|_, at| now < *at + PAUSE);
+        self.failed.insert(key, now);
+        let in_a_row = self.failed.values().filter(|at| **at >= self.answered_at);
+        if in_a_row.count() >= FAILURES_OF_SERVER || self.failed.len() >= KEYS_MAX {
+            self.paused_until = now + PAUSE;
+        }
     }
 }
 
@@ -87,6 +102,8 @@ impl<K: Copy + Eq + Hash + Send + 'static, T: Clone + Send + 'static> Answers<K,
             state: Mutex::new(State {
                 asked: HashMap::new(),
                 done: VecDeque::new(),
+                failed: HashMap::new(),
+                answered_at: Duration::ZERO,
                 paused_until: Duration::ZERO,
             }),
             responded: Condvar::new(),
@@ -101,7 +118,8 @@ impl<K: Copy + Eq + Hash + Send + 'static, T: Clone + Send + 'static> Answers<K,
     ) {
         let now = self.host.uptime();
         let mut state = self.state.lock();
-        if state.asked.contains_key(&key) {
+        let pauses = state.failed.get(&key).is_some_and(|at| now < *at + PAUSE);
+        if pauses || state.asked.contains_key(&key) {
             return;
         }
 
@@ -117,12 +135,16 @@ impl<K: Copy + Eq + Hash + Send + 'static, T: Clone + Send + 'static> Answers<K,
         let is_paused = self.host.uptime() < self.state.lock().paused_until;
         let answer = if is_paused { None } else { Some(asking.await) };
 
+        let now = self.host.uptime();
         let mut state = self.state.lock();
         state.asked.remove(&key);
+        if matches!(answer, Some(Answer::Found(..) | Answer::Nothing)) {
+            state.answered_at = now;
+        }
         match answer {
             Some(Answer::Found(value, bytes)) => state.finish(key, Some(value), bytes),
             Some(Answer::Nothing) => state.finish(key, None, 0),
-            Some(Answer::Failed) => state.paused_until = self.host.uptime() + PAUSE,
+            Some(Answer::Failed) => state.fail(key, now),
             None => {}
         }
         self.responded.notify_all();

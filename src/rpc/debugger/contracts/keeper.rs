@@ -201,6 +201,13 @@ fn collect(contracts: &Contracts, codes: &[Bytes], handled: &mut Handled) -> Pub
         if is_worse || bundle.record.fault().is_some() {
             return None;
         }
+        if bundle.is_too_large() {
+            tracing::warn!(
+                "the cluster cannot remember {}: it is too large",
+                contract.name
+            );
+            return None;
+        }
         if let Some(path) = bundle.edited.first().filter(|_| is_deployed) {
             tracing::warn!(
                 "{path:?} was edited or removed after {} was compiled, so stack traces lack its lines; compile and \

@@ -77,20 +77,21 @@ impl Live {
     ) -> Answer<Arc<Compiled>> {
         let (network, address, _) = subject;
         let target = format!("/v2/contract/{network}/{address}?fields={FIELDS}");
-        let reason = match self.upstream.ask_sourcify(target).await {
+        let (reason, answer) = match self.upstream.ask_sourcify(target).await {
             Ok(None) => return Answer::Nothing,
             Ok(Some(text)) => {
                 let own = Arc::clone(&self);
                 match blocking(&*self.host, move || own.read(&main, text, subject)).await {
                     Some(Ok(Some((contract, bytes)))) => return Answer::Found(contract, bytes),
                     Some(Ok(None)) | None => return Answer::Nothing,
-                    Some(Err(error)) => error.to_string(),
+                    Some(Err(error)) if error.is_of_server() => (error.to_string(), Answer::Failed),
+                    Some(Err(error)) => (error.to_string(), Answer::Nothing),
                 }
             }
-            Err(error) => error.to_string(),
+            Err(error) => (error.to_string(), Answer::Failed),
         };
         tracing::warn!("cannot read {address} from `--fork-sources`: {reason}");
-        Answer::Failed
+        answer
     }
 
     /// Returns the contract of a response, with the size of that.

@@ -19,7 +19,7 @@ use std::{
 
 /// The size at which a log entry is full, and the limit on one source or contract. Together they fit into an entry.
 const PART_BYTES: usize = 1 << 20;
-const TEXT_BYTES_MAX: usize = 8 << 20;
+const TEXT_BYTES_MAX: usize = Bundle::TEXT_BYTES_MAX;
 /// The limit on the texts that a publication names under further paths. Each path is parsed and reported on its own.
 const REPEATED_BYTES_MAX: usize = 4 << 20;
 

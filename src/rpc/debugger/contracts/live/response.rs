@@ -1,7 +1,7 @@
 //! Checks and reads Sourcify's response about a contract.
 
 use alloy::primitives::{Address, Bytes, hex};
-use praline_solidity::Bundle;
+use praline_solidity::{Bundle, source_map_text};
 use serde::Deserialize;
 use serde_json::{Value, value::RawValue};
 use std::collections::BTreeMap;
@@ -27,6 +27,24 @@ pub(super) enum ResponseError {
     TooLarge,
     #[error("{0}")]
     Unfit(&'static str),
+    #[error("a field of the response has an unknown form, in line {}, column {}", .0.line(), .0.column())]
+    Malformed(serde_json::Error),
+}
+
+impl ResponseError {
+    /// Returns whether the server is at fault, and not what it has about one contract.
+    pub(super) fn is_of_server(&self) -> bool {
+        matches!(self, Self::Foreign | Self::Other)
+    }
+}
+
+/// The fields that say which contract a response is about.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Identity<'a> {
+    #[serde(borrow)]
+    chain_id: &'a RawValue,
+    address: Address,
 }
 
 /// The used fields. Sourcify writes `null` for what it lacks.
@@ -35,9 +53,6 @@ pub(super) enum ResponseError {
 struct Verified<'a> {
     #[serde(rename = "match")]
     kind: Option<String>,
-    #[serde(borrow)]
-    chain_id: &'a RawValue,
-    address: Address,
     #[serde(borrow)]
     abi: Option<&'a RawValue>,
     #[serde(borrow)]
@@ -60,6 +75,7 @@ struct Compilation {
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Runtime {
+    #[serde(default, deserialize_with = "source_map_text")]
     source_map: Option<String>,
     onchain_bytecode: Option<Bytes>,
 }
@@ -79,12 +95,14 @@ pub(super) fn bundle(
     text: &str,
     (network, address, code): &Subject,
 ) -> Result<Option<Bundle>, ResponseError> {
-    let verified: Verified<'_> = serde_json::from_str(text).map_err(|_| ResponseError::Foreign)?;
-    if verified.chain_id.get().trim_matches('"').parse() != Ok(*network)
-        || verified.address != *address
+    let identity: Identity<'_> = serde_json::from_str(text).map_err(|_| ResponseError::Foreign)?;
+    if identity.chain_id.get().trim_matches('"').parse() != Ok(*network)
+        || identity.address != *address
     {
         return Err(ResponseError::Other);
     }
+
+    let verified: Verified<'_> = serde_json::from_str(text).map_err(ResponseError::Malformed)?;
     let (runtime, compilation) = (
         verified.runtime_bytecode.unwrap_or_default(),
         verified.compilation.unwrap_or_default(),
