@@ -346,6 +346,8 @@ export interface CoverageOptions {
   readonly reset?: boolean;
   /** Sources that are left out by default. */
   readonly include?: ReadonlyArray<'dependencies' | 'tests' | 'scripts'>;
+  /** Whether undecided lines are left out. By default, they are listed without hits. */
+  readonly skipUndecided?: boolean;
 }
 
 /** The gas that the calls of a function have used. */

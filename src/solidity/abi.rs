@@ -145,10 +145,11 @@ impl Item {
         self.abi.name().map_or(self.abi.json_type(), String::as_str)
     }
 
-    /// Returns the signature of a function, or the type of an item without one.
+    /// Returns the signature of a function or an error, or the type of an item without one.
     pub(crate) fn signature(&self) -> String {
         match &self.abi {
             AbiItem::Function(function) => function.signature(),
+            AbiItem::Error(error) => error.signature(),
             other => other.json_type().to_owned(),
         }
     }

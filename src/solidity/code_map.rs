@@ -3,7 +3,7 @@
 use crate::{
     Compiled,
     outline::{Function, Source},
-    syntax::{CONSTRUCTOR, has_token},
+    syntax::{CONSTRUCTOR, has_token, tokens},
 };
 use std::{
     collections::BTreeMap,
@@ -54,12 +54,7 @@ pub(crate) struct Span<'a> {
 impl<'a> Span<'a> {
     /// Returns the name of the contract or library that declares its function.
     pub(crate) fn contract(&self) -> Option<&'a str> {
-        let (name, _) = self
-            .source
-            .contracts
-            .iter()
-            .rfind(|(_, at)| *at < self.function.range.start)?;
-        (self.function.owner != crate::outline::Owner::File).then_some(name)
+        self.source.contract_of(self.function)
     }
 
     /// Returns whether it covers the whole function instead of a statement.
@@ -87,7 +82,12 @@ impl<'a> Span<'a> {
     }
 
     pub(crate) fn names(&self, function: &Function) -> bool {
-        function.name == CONSTRUCTOR || has_token(self.text(), &[&function.name])
+        function.name == CONSTRUCTOR || self.has_name(&function.name)
+    }
+
+    /// Returns whether its text has a name, or what an import has put in its place.
+    pub(crate) fn has_name(&self, name: &str) -> bool {
+        tokens(self.text()).any(|(_, word)| word == name || self.source.original(word) == name)
     }
 
     /// Returns whether a span that runs after this one belongs to another statement.

@@ -157,9 +157,8 @@ impl<'a> Run<'a> {
             stack.extend(self.entry_function());
         }
         if let Some(contract) = self.contract.filter(|_| is_from_ir || is_lost) {
-            let sources = contract.derived().sources().map(|source| &**source);
             let own = self.program.map.span(end.pc).filter(|_| is_from_ir);
-            Review(sources.collect()).correct(&mut stack, cause, own);
+            Review(contract).correct(&mut stack, cause, own);
         }
         if cause.is_some() {
             stack = self.proven(stack);
@@ -189,8 +188,10 @@ impl<'a> Run<'a> {
 
     /// Returns the called function, unless another one of its name may be meant.
     fn entry_function(&self) -> Option<Span<'a>> {
-        let by_name = || only(self.program.map.functions(self.entry?.name()));
-        self.function.clone().or_else(by_name)
+        let name = self.entry?.name();
+        let contract = self.contract.filter(|_| self.frame.address.is_some());
+        let called = contract.and_then(|contract| called_function(contract, &self.frame.input));
+        called.or_else(|| only(self.program.map.functions(name)))
     }
 
     /// Returns the stack at the frame's own failure.
@@ -408,15 +409,17 @@ impl<'a> Run<'a> {
         }]
     }
 
-    /// Returns the span of the called function, or else of its contract, if no other has the same name.
+    /// Returns the place of the called function, or else of its contract.
     fn declaration(&self, contract: &Compiled) -> Option<Location> {
-        let (source, start) = only(contract.sources().flat_map(|source| {
+        let declaring = contract.sources().flat_map(|source| {
             let named = source
                 .contracts
                 .iter()
                 .filter(|(name, _)| *name == contract.name);
             named.map(move |(_, start)| (source, *start))
-        }))?;
+        });
+        let derived = contract.derived();
+        let (source, start) = only(declaring.filter(|(source, _)| derived.may_be_own(source)))?;
         let mut starts = source.contracts.iter().map(|(_, start)| *start);
         let own = start..starts.find(|next| *next > start).unwrap_or(usize::MAX);
         let functions = source.functions.iter().filter(|function| {

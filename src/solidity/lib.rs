@@ -50,12 +50,12 @@ mod values;
 pub use artifacts::{
     Artifact, ArtifactError, Artifacts, Bundle, Compiled, ContractNames, DEFAULT_LIMIT,
     Directories, FILE_BYTES_MAX, Index, Listed, Project, Publication, Record, SourceFile, Sources,
-    Unreadable, hardhat_config, project_around,
+    Unreadable, hardhat_config, project_around, source_map_text,
 };
 pub use artifacts::{ForkedNetwork, FoundryConfig, projects_below};
 pub use cause::Cause;
 pub use coverage::{
-    BranchCoverage, Coverage, CoverageReport, FileCoverage, FunctionCoverage, LineCoverage,
+    BranchCoverage, Count, Coverage, CoverageReport, FileCoverage, FunctionCoverage, LineCoverage,
     StatementCoverage,
 };
 pub use decode::{Accounts, Creation, Decoded, Decoder, Identity, Narrative, ProxyKind, Unit};

@@ -4,7 +4,11 @@ use crate::{
     coverage::Flow,
     syntax::{Declaration, Syntax, Token, Tokens},
 };
-use std::{collections::HashSet, ops::Range, sync::OnceLock};
+use std::{
+    collections::{HashMap, HashSet},
+    ops::Range,
+    sync::OnceLock,
+};
 
 /// A compiled file.
 #[derive(Debug)]
@@ -15,6 +19,8 @@ pub(crate) struct Source {
     pub(crate) contracts: Vec<(String, usize)>,
     /// The functions and modifiers that have a body, in order.
     pub(crate) functions: Vec<Function>,
+    /// The original of each name that an import has replaced.
+    aliases: HashMap<String, String>,
     flow: OnceLock<Flow>,
 }
 
@@ -25,7 +31,8 @@ pub(crate) struct Function {
     pub(crate) owner: Owner,
     /// Its bytes, from the keyword to the last brace.
     pub(crate) range: Range<usize>,
-    /// The tokens after its name. They include every function and modifier that it calls by name.
+    /// The tokens after its name, and the originals of imported names among them. They include
+    /// every function and modifier that it calls by name.
     pub(crate) mentions: HashSet<String>,
 }
 
@@ -41,12 +48,14 @@ impl Source {
     pub(crate) fn new(path: &str, text: String) -> Self {
         let (mut contracts, mut functions) = (Vec::new(), Vec::new());
         let syntax = Syntax::new(&text);
+        let declarations = syntax.declarations(syntax.all());
+        let aliases = aliases(&syntax, &declarations);
         let mut add = |owner: &Owner, declaration| {
             if let Declaration::Function(header) = declaration {
-                functions.push(function(&syntax, &header, owner));
+                functions.push(function(&syntax, &header, owner, &aliases));
             }
         };
-        for declaration in syntax.declarations(syntax.all()) {
+        for declaration in declarations {
             let Declaration::Contract(header, keyword) = declaration else {
                 add(&Owner::File, declaration);
                 continue;
@@ -62,13 +71,12 @@ impl Source {
                 add(&owner, member);
             }
         }
-        // Hardhat and Truffle put a prefix before the paths of the project.
-        let own = ["project/", "project:/"].map(|prefix| path.strip_prefix(prefix));
         Self {
-            path: crate::printable(own.into_iter().flatten().next().unwrap_or(path)),
+            path: crate::printable(without_project(path)),
             text,
             contracts,
             functions,
+            aliases,
             flow: OnceLock::new(),
         }
     }
@@ -82,6 +90,20 @@ impl Source {
     /// Returns its statements and branches, which are read at the first call.
     pub(crate) fn flow(&self) -> &Flow {
         self.flow.get_or_init(|| Flow::new(&self.text))
+    }
+
+    /// Returns a word as the imported file has it.
+    pub(crate) fn original<'w>(&'w self, word: &'w str) -> &'w str {
+        self.aliases.get(word).map_or(word, String::as_str)
+    }
+
+    /// Returns the name of the contract or library that declares one of its functions.
+    pub(crate) fn contract_of(&self, function: &Function) -> Option<&str> {
+        let (name, _) = self
+            .contracts
+            .iter()
+            .rfind(|(_, at)| *at < function.range.start)?;
+        (function.owner != Owner::File).then_some(name)
     }
 
     /// Returns the function that contains these bytes.
@@ -109,13 +131,44 @@ impl Source {
     }
 }
 
-fn function(syntax: &Syntax<'_>, header: &Tokens, owner: &Owner) -> Function {
+/// Removes the prefix that Hardhat and Truffle put before the paths of the project.
+pub(crate) fn without_project(path: &str) -> &str {
+    let own = ["project/", "project:/"].map(|prefix| path.strip_prefix(prefix));
+    own.into_iter().flatten().next().unwrap_or(path)
+}
+
+fn aliases(syntax: &Syntax<'_>, declarations: &[Declaration]) -> HashMap<String, String> {
+    let mut aliases = HashMap::new();
+    for declaration in declarations {
+        if let Declaration::Import(tokens) = declaration {
+            let list = syntax.inside(syntax.find(tokens.clone(), &["{"]));
+            for item in syntax
+                .items(list)
+                .into_iter()
+                .filter(|item| item.len() == 3)
+            {
+                let [original, alias] = [item.start, item.end - 1].map(|at| syntax.word(at));
+                aliases.insert(alias.to_owned(), original.to_owned());
+            }
+        }
+    }
+    aliases
+}
+
+fn function(
+    syntax: &Syntax<'_>,
+    header: &Tokens,
+    owner: &Owner,
+    aliases: &HashMap<String, String>,
+) -> Function {
     let (name, rest) = syntax.function_name(header.start);
     let end = syntax.skip(header.end);
+    let words = (rest..end).map(|at| syntax.word(at));
+    let originals = words.clone().filter_map(|word| aliases.get(word).cloned());
     Function {
         name: name.to_owned(),
         owner: owner.clone(),
         range: syntax.bytes(&(header.start..end)),
-        mentions: (rest..end).map(|at| syntax.word(at).to_owned()).collect(),
+        mentions: words.map(str::to_owned).chain(originals).collect(),
     }
 }

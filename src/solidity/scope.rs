@@ -33,6 +33,8 @@ pub struct Scope {
     include: Vec<String>,
     /// Each glob as it was given, and its meaning.
     exclude: Vec<(String, Pattern)>,
+    /// Whether coverage leaves out what is undecided, instead of listing it without hits.
+    pub skips_undecided: bool,
 }
 
 impl Scope {
@@ -40,7 +42,7 @@ impl Scope {
     pub fn including(words: &[String]) -> Self {
         Self {
             include: words.to_vec(),
-            exclude: Vec::new(),
+            ..Self::default()
         }
     }
 

@@ -5,17 +5,20 @@
 //! gets a line only if all suspects of its function are on that line, and otherwise the function's first line.
 
 use crate::{
-    Cause,
+    Cause, Compiled,
     code_map::Span,
+    coverage::calls_in,
     outline::{Function, Source},
 };
-use std::{ops::Range, ptr};
+use std::ops::Range;
 
 /// What a function did when the run failed.
 #[derive(Clone, Copy)]
 enum Effect<'a> {
     /// It called the function, or raised the error, with this name.
     Named(&'a str),
+    /// It made one of the calls whose names begin at these offsets.
+    Called(&'a [usize]),
     /// It reverted with this string.
     Reason(&'a str),
     /// It failed a check that the compiler adds for one of these tokens.
@@ -45,7 +48,13 @@ impl<'a> Effect<'a> {
     fn suspects(self, source: &Source, function: &Function) -> Vec<usize> {
         // Most functions have none, which their text shows much sooner than their tokens.
         let text = source.text.get(function.range.clone()).unwrap_or_default();
-        if matches!(self, Self::Named(wanted) | Self::Reason(wanted) if !text.contains(wanted)) {
+        let may_have_any = match self {
+            Self::Named(name) => function.mentions.contains(name),
+            Self::Called(offsets) => !offsets.is_empty(),
+            Self::Reason(reason) => text.contains(reason),
+            Self::Check(_) => true,
+        };
+        if !may_have_any {
             return Vec::new();
         }
         let (mut suspects, mut keyword) = (Vec::new(), None);
@@ -56,7 +65,8 @@ impl<'a> Effect<'a> {
                 _ => {}
             }
             let is_suspect = match self {
-                Self::Named(name) => token == name,
+                Self::Named(name) => token == name || source.original(token) == name,
+                Self::Called(offsets) => offsets.contains(&at),
                 Self::Reason(reason) => {
                     token
                         .strip_prefix(['"', '\''])
@@ -74,7 +84,7 @@ impl<'a> Effect<'a> {
 }
 
 /// Corrects the spans of stacks by the sources of their code, also those that have no instruction.
-pub(crate) struct Review<'a>(pub(crate) Vec<&'a Source>);
+pub(crate) struct Review<'a>(pub(crate) &'a Compiled);
 
 impl<'a> Review<'a> {
     /// Corrects a stack, the outermost span first. `cause`: the frame's own failure. `own`: the span of the instruction
@@ -104,7 +114,7 @@ impl<'a> Review<'a> {
         for index in 1..stack.len() {
             let callee = stack[index].function;
             let caller = &mut stack[index - 1];
-            let suspects = calls(caller, callee);
+            let suspects = self.calls(caller, callee);
             place(caller, &suspects);
         }
     }
@@ -123,40 +133,44 @@ impl<'a> Review<'a> {
 
     /// Returns whether a function that has made a call can fail only inside of it.
     fn fails_in(&self, caller: &Span<'_>, callee: &Span<'_>, effect: Effect<'_>) -> bool {
-        let calls = calls(caller, callee.function);
-        let is_rival = |(source, other): (&'a Source, &'a Function)| {
-            other.name == callee.function.name
-                && !(callee.is_in(other) || caller.is_in(other))
-                && self.reaches(source, other, effect)
+        let calls = self.calls(caller, callee.function);
+        let is_rival = |(_, other): &(usize, Span<'a>)| {
+            other.function.name == callee.function.name
+                && !(callee.is_in(other.function) || caller.is_in(other.function))
+                && self
+                    .calls(caller, other.function)
+                    .iter()
+                    .any(|at| calls.contains(at))
+                && self.reaches(other, effect)
         };
         let passed = passed(caller, calls[0]);
         let is_excluded = |suspect: &usize| calls.contains(suspect) || passed.contains(suspect);
         !self.suspects(callee, effect).is_empty()
             && self.suspects(caller, effect).iter().all(is_excluded)
-            && !self.callees(caller.function).any(is_rival)
+            && !calls_in(self.0, caller).iter().any(is_rival)
     }
 
     /// Returns a function's own suspects, and its calls of functions that have some: these may be inlined without spans.
     fn suspects(&self, span: &Span<'_>, effect: Effect<'_>) -> Vec<usize> {
         let mut suspects = effect.suspects(span.source, span.function);
-        for (source, callee) in self.callees(span.function) {
-            if self.reaches(source, callee, effect) {
-                suspects.extend(calls(span, callee));
+        for (_, callee) in calls_in(self.0, span) {
+            if self.reaches(&callee, effect) {
+                suspects.extend(self.calls(span, callee.function));
             }
         }
         suspects
     }
 
     /// Returns whether a function, or one that it can call, has a suspect.
-    fn reaches(&self, source: &'a Source, function: &'a Function, effect: Effect<'_>) -> bool {
-        let mut seen = vec![(source, function)];
+    fn reaches(&self, function: &Span<'a>, effect: Effect<'_>) -> bool {
+        let mut seen = vec![function.clone()];
         let mut next = 0;
-        while let Some(&(source, function)) = seen.get(next) {
-            if !effect.suspects(source, function).is_empty() {
+        while let Some(span) = seen.get(next) {
+            if !effect.suspects(span.source, span.function).is_empty() {
                 return true;
             }
-            for callee in self.callees(function) {
-                if !seen.iter().any(|(_, known)| ptr::eq(*known, callee.1)) {
+            for (_, callee) in calls_in(self.0, span) {
+                if !seen.iter().any(|known| known.is_in(callee.function)) {
                     seen.push(callee);
                 }
             }
@@ -165,22 +179,24 @@ impl<'a> Review<'a> {
         false
     }
 
-    fn callees(&self, caller: &Function) -> impl Iterator<Item = (&'a Source, &'a Function)> {
-        let functions = self.0.iter().flat_map(|&source| {
-            let functions = source.functions.iter();
-            functions.map(move |function| (source, function))
-        });
-        functions.filter(move |(_, function)| caller.mentions.contains(&function.name))
+    /// Returns the offsets at which a function calls another one. An override between the two may
+    /// have no span, and then the name tells the call. The header stands for the call of a modifier.
+    fn calls(&self, caller: &Span<'_>, callee: &Function) -> Vec<usize> {
+        let all = calls_in(self.0, caller).into_iter();
+        let offsets: Vec<_> = all
+            .filter_map(|(at, called)| called.is_in(callee).then_some(at))
+            .collect();
+        let effect = if offsets.is_empty() {
+            Effect::Named(&callee.name)
+        } else {
+            Effect::Called(&offsets)
+        };
+        let calls = effect.suspects(caller.source, caller.function);
+        if calls.is_empty() {
+            return vec![caller.function.range.start];
+        }
+        calls
     }
-}
-
-/// Returns the offsets at which a function calls another one. Its header stands for the call of a modifier.
-fn calls(caller: &Span<'_>, callee: &Function) -> Vec<usize> {
-    let calls = Effect::Named(&callee.name).suspects(caller.source, caller.function);
-    if calls.is_empty() {
-        return vec![caller.function.range.start];
-    }
-    calls
 }
 
 /// Returns the statements of a function that cannot run after the one at an offset. Its header is none of them, because a

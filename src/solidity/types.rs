@@ -1,7 +1,11 @@
 //! Resolves the types in a source to those of the ABI, through all files that a contract imports.
 
 mod errors;
+mod imports;
 mod lineage;
+mod lookup;
+
+pub(crate) use imports::Remapping;
 
 use crate::{
     artifacts::Compiled,
@@ -13,15 +17,13 @@ use alloy::dyn_abi::DynSolType;
 use alloy_json_abi::{InternalType, Param};
 use std::{
     cell::{Cell, RefCell},
-    collections::{BTreeMap, HashMap, HashSet},
+    collections::{BTreeMap, HashMap},
     ptr,
 };
 
 /// The limits on the nesting and on the parts of a type. A struct may contain itself.
 const DEPTH_MAX: usize = 12;
 const PARTS_MAX: usize = 2_000;
-
-const QUOTES: [char; 2] = ['"', '\''];
 
 /// Where a name is written or declared: a file, and maybe a contract in it.
 #[derive(Clone, Copy)]
@@ -59,30 +61,40 @@ pub(crate) enum Definition<'a> {
     Struct(Vec<Vec<&'a str>>),
     /// The words of a constant's value, which may be the length of an array.
     Constant(Vec<&'a str>),
+    /// The words of each parameter of an error.
+    Error(Vec<Vec<&'a str>>),
+    /// A function outside of any contract.
+    Function,
 }
 
 type Lineages<'a> = HashMap<(*const Source, Option<&'a str>), Option<Vec<NameScope<'a>>>>;
 type Declared<'a> = (NameScope<'a>, Definition<'a>);
+/// A declaration with its own name, which an import may have replaced.
+pub(crate) type Meaning<'t, 'a> = (&'a str, &'t Declared<'a>);
 
 /// The declarations of a contract's sources, by name.
 #[derive(Default)]
 pub(crate) struct NamedTypes<'a> {
     declared: BTreeMap<&'a str, Vec<Declared<'a>>>,
     sources: Vec<&'a Source>,
-    /// For each file, those that it imports with all their names.
-    included: HashMap<*const Source, Vec<&'a Source>>,
+    remappings: &'a [Remapping],
+    /// For each file, those that it imports with all their names. `None` is one that was not found.
+    included: HashMap<*const Source, Vec<Option<&'a Source>>>,
     parts: Cell<usize>,
     lineages: RefCell<Lineages<'a>>,
+    /// The number of lineages that wait for those of their bases.
+    open_lineages: Cell<usize>,
 }
 
 impl<'a> NamedTypes<'a> {
     pub(crate) fn of(contract: &'a Compiled) -> Self {
-        Self::new(contract.derived().sources().map(AsRef::as_ref).collect())
+        contract.derived().types()
     }
 
-    pub(crate) fn new(sources: Vec<&'a Source>) -> Self {
+    pub(crate) fn new(sources: Vec<&'a Source>, remappings: &'a [Remapping]) -> Self {
         let mut types = Self {
             sources: sources.clone(),
+            remappings,
             ..Self::default()
         };
         for source in sources {
@@ -146,6 +158,11 @@ impl<'a> NamedTypes<'a> {
                     name = syntax.word(sign - 1);
                     Definition::Constant(words(sign + 1..find(";")))
                 }
+                "error" if syntax.word(at + 2) == "(" => {
+                    let parameters = syntax.items(syntax.inside(at + 2));
+                    Definition::Error(parameters.into_iter().map(words).collect())
+                }
+                "function" if scope.contract.is_none() && name != "(" => Definition::Function,
                 "import" => {
                     self.read_import(syntax, at + 1..find(";"), scope);
                     continue;
@@ -159,66 +176,34 @@ impl<'a> NamedTypes<'a> {
         }
     }
 
-    fn read_import(&mut self, syntax: &Syntax<'a>, tokens: Tokens, scope: NameScope<'a>) {
-        let path = tokens
-            .clone()
-            .find_map(|at| syntax.word(at).strip_prefix(QUOTES)?.strip_suffix(QUOTES));
-        let file = path.and_then(|path| imported_file(&self.sources, scope.source, path));
-        let mut declare = |at, definition| {
-            self.declared
-                .entry(syntax.word(at))
-                .or_default()
-                .push((scope, definition));
-        };
-        let keyword = syntax.find(tokens.clone(), &["as"]);
-        if syntax.word(tokens.start) == "{" {
-            for item in syntax.items(syntax.inside(tokens.start)) {
-                declare(
-                    item.end - 1,
-                    Definition::Alias(syntax.word(item.start), file),
-                );
-            }
-        } else if keyword < tokens.end {
-            declare(keyword + 1, Definition::File(file));
-        } else {
-            self.included
-                .entry(ptr::from_ref(scope.source))
-                .or_default()
-                .extend(file);
-        }
-    }
-
     /// Returns each enum's members, by its name in an ABI and by that in a resolved type.
     pub(crate) fn enums(&self) -> Vec<(String, &[&'a str])> {
         let mut enums = Vec::new();
         for (name, all) in &self.declared {
             for (scope, definition) in all {
                 if let Definition::Enum(members) = definition {
-                    enums.extend(
-                        [scope.contract, self.qualifier(name, scope)].map(|qualifier| {
-                            (
-                                qualifier.map_or_else(
-                                    || (*name).to_owned(),
-                                    |qualifier| format!("{qualifier}.{name}"),
-                                ),
-                                &members[..],
-                            )
-                        }),
-                    );
+                    let qualifiers = [
+                        scope.contract.map(str::to_owned),
+                        self.qualifier(name, scope),
+                    ];
+                    enums.extend(qualifiers.map(|qualifier| match qualifier {
+                        Some(qualifier) => (format!("{qualifier}.{name}"), &members[..]),
+                        None => ((*name).to_owned(), &members[..]),
+                    }));
                 }
             }
         }
         enums
     }
 
-    /// Returns an enum's contract, or its file if only that tells it from a namesake.
-    fn qualifier(&self, name: &str, scope: &NameScope<'a>) -> Option<&'a str> {
-        let mut namesakes = self.named(name).filter(|(scope, definition)| {
-            scope.contract.is_none() && matches!(definition, Definition::Enum(_))
+    /// Returns an enum's contract, behind its file if only that tells it from a namesake.
+    fn qualifier(&self, name: &str, scope: &NameScope<'a>) -> Option<String> {
+        let mut namesakes = self.named(name).filter(|(other, definition)| {
+            other.contract == scope.contract && matches!(definition, Definition::Enum(_))
         });
-        scope
-            .contract
-            .or(namesakes.nth(1).map(|_| scope.source.path.as_str()))
+        let file = namesakes.nth(1).map(|_| scope.source.path.as_str());
+        let parts: Vec<_> = file.into_iter().chain(scope.contract).collect();
+        (!parts.is_empty()).then(|| parts.join(":"))
     }
 
     pub(crate) fn sources(&self) -> impl Iterator<Item = &'a Source> {
@@ -231,101 +216,8 @@ impl<'a> NamedTypes<'a> {
             .flat_map(|(name, all)| all.iter().map(|declared| (*name, declared)))
     }
 
-    /// Returns the only meaning of a path such as `Checkpoints.Trace`, with its original name.
-    pub(crate) fn find(
-        &self,
-        path: &[&'a str],
-        user: NameScope<'a>,
-    ) -> Option<(&'a str, &Declared<'a>)> {
-        let meanings = match *path {
-            [name] => self.meanings(name, user.contract, Some(user.source)),
-            [ref outer @ .., ".", name] if outer.len() <= 3 => match self.find(outer, user)? {
-                (_, (_, Definition::File(file))) => self.meanings(name, None, *file),
-                (contract, (file, _)) => {
-                    let scope = NameScope {
-                        contract: Some(contract),
-                        ..*file
-                    };
-                    return self.find(&[name], scope);
-                }
-            },
-            _ => return None,
-        };
-        // Another file may have a contract of the same name.
-        let own = meanings
-            .iter()
-            .find(|(_, (scope, _))| scope.contract.is_some() && *scope == user);
-        let only = meanings
-            .first()
-            .filter(|first| meanings.iter().all(|other| ptr::eq(other.1, first.1)));
-        own.or(only).copied()
-    }
-
     pub(crate) fn named(&self, name: &str) -> impl Iterator<Item = &Declared<'a>> + use<'_, 'a> {
         self.declared.get(name).into_iter().flatten()
-    }
-
-    /// Returns a contract's name with those of all its bases.
-    fn with_bases(&self, contract: Option<&'a str>) -> Vec<&'a str> {
-        let (mut waiting, mut found) = (Vec::from_iter(contract), Vec::new());
-        while let Some(name) = waiting.pop() {
-            if !found.contains(&name) {
-                found.push(name);
-                for (_, definition) in self.named(name) {
-                    match definition {
-                        Definition::Contract(bases) => waiting.extend(bases),
-                        Definition::Alias(original, _) => waiting.push(original),
-                        _ => {}
-                    }
-                }
-            }
-        }
-        found
-    }
-
-    /// Returns what a name may mean, with its original: a member of the contract, or else what the
-    /// file declares or imports. If an import cannot be followed, any file may have declared it.
-    fn meanings(
-        &self,
-        name: &'a str,
-        contract: Option<&'a str>,
-        file: Option<&'a Source>,
-    ) -> Vec<(&'a str, &Declared<'a>)> {
-        let contracts = self.with_bases(contract);
-        let members = self.named(name).filter(|(scope, _)| {
-            scope
-                .contract
-                .is_some_and(|owner| contracts.contains(&owner))
-        });
-        let mut found: Vec<_> = members.map(|declared| (name, declared)).collect();
-        let (mut waiting, mut visited) = (
-            Vec::from_iter(found.is_empty().then_some((name, file))),
-            HashSet::new(),
-        );
-        while let Some((name, file)) = waiting.pop() {
-            let key = file.map(ptr::from_ref);
-            if !visited.insert((name, key)) {
-                continue;
-            }
-            let is_visible = |(scope, _): &&Declared<'a>| {
-                scope.contract.is_none() && key.is_none_or(|key| ptr::eq(key, scope.source))
-            };
-            for declared in self.named(name).filter(is_visible) {
-                match declared.1 {
-                    Definition::Alias(original, file) => waiting.push((original, file)),
-                    _ => found.push((name, declared)),
-                }
-            }
-            let included = key
-                .and_then(|key| self.included.get(&key))
-                .into_iter()
-                .flatten();
-            waiting.extend(included.map(|file| (name, Some(*file))));
-        }
-        match file {
-            Some(_) if found.is_empty() => self.meanings(name, None, None),
-            _ => found,
-        }
     }
 
     /// Returns the type with these words, unless it has none in the ABI, or may be one of several.
@@ -347,44 +239,29 @@ impl<'a> NamedTypes<'a> {
             _ if depth > DEPTH_MAX => None,
             ["function" | "mapping", ..] => None,
             [ref item @ .., "[", "]"] => array(item, ""),
-            [ref item @ .., "[", length, "]"] => {
-                match self.meanings(length, scope.contract, Some(scope.source))[..] {
-                    [(_, (_, Definition::Constant(value)))] => array(item, &value.concat()),
-                    _ => array(item, length),
-                }
+            [ref item @ .., "[", length, "]"] => match self.meanings(&[length], scope)[..] {
+                [(_, (_, Definition::Constant(value)))] => array(item, &value.concat()),
+                _ => array(item, length),
+            },
+            [name] | [name, "payable"] => {
+                elementary(name).or_else(|| self.declared_type(&[name], scope, depth))
             }
-            [name] | [name, "payable"] => elementary(name)
-                .or_else(|| self.declared_type(name, scope.contract, Some(scope.source), depth)),
-            [.., qualifier, ".", name] => {
-                match self.meanings(qualifier, None, Some(scope.source))[..] {
-                    [(_, (_, Definition::File(file)))] => {
-                        self.declared_type(name, None, *file, depth)
-                    }
-                    _ => self.declared_type(name, Some(qualifier), None, depth),
-                }
-            }
-            _ => None,
+            _ => self.declared_type(words, scope, depth),
         }
     }
 
-    fn declared_type(
-        &self,
-        name: &'a str,
-        contract: Option<&'a str>,
-        file: Option<&'a Source>,
-        depth: usize,
-    ) -> Option<Param> {
+    fn declared_type(&self, path: &[&'a str], user: NameScope<'a>, depth: usize) -> Option<Param> {
         self.parts.set(self.parts.get() + 1);
         if depth > DEPTH_MAX || self.parts.get() > PARTS_MAX {
             return None;
         }
-        let meanings = self.meanings(name, contract, file).into_iter();
+        let meanings = self.meanings(path, user).into_iter();
         let mut params = meanings.map(|(name, (scope, definition))| match definition {
             Definition::Contract(_) => elementary("address"),
             Definition::Elementary(kind) => elementary(kind),
             Definition::Enum(_) => Some(Param {
                 internal_type: Some(InternalType::Enum {
-                    contract: self.qualifier(name, scope).map(str::to_owned),
+                    contract: self.qualifier(name, scope),
                     ty: name.to_owned(),
                 }),
                 ..elementary("uint8")?
@@ -403,44 +280,11 @@ impl<'a> NamedTypes<'a> {
                     ..Param::default()
                 })
             }
-            Definition::Constant(_) | Definition::Alias(..) | Definition::File(_) => None,
+            _ => None,
         });
         let first = params.next()?;
         params.all(|other| other == first).then_some(first)?
     }
-}
-
-/// Returns the file that an import names. Remappings may change the start of its path, so that is
-/// the only file with the longest common end.
-fn imported_file<'a>(sources: &[&'a Source], importer: &Source, path: &str) -> Option<&'a Source> {
-    let mut parts = Vec::new();
-    if path.starts_with('.') {
-        parts.extend(importer.path.split('/'));
-        parts.pop();
-    }
-    for part in path.split('/').filter(|part| *part != ".") {
-        if part == ".." {
-            parts.pop();
-        } else {
-            parts.push(part);
-        }
-    }
-    // The empty part makes a whole path beat a longer one that ends with it.
-    let common = |source: &Source| {
-        let pairs = source
-            .path
-            .rsplit('/')
-            .chain([""])
-            .zip(parts.iter().rev().chain([&""]));
-        pairs.take_while(|(own, named)| own == *named).count()
-    };
-    let longest = sources
-        .iter()
-        .map(|source| common(source))
-        .max()
-        .filter(|count| *count > 0)?;
-    let mut best = sources.iter().filter(|source| common(source) == longest);
-    best.next().filter(|_| best.next().is_none()).copied()
 }
 
 pub(crate) fn elementary(name: &str) -> Option<Param> {

@@ -232,6 +232,16 @@ def test_a_line_that_one_node_leaves_undecided_is_not_missed():
     assert coverage.files["A.sol"]["lines"] == {(1,): 0, (3,): 3}
 
 
+def test_an_undecided_line_counts_as_not_run():
+    coverage = Coverage()
+    for lines in {(1,): 0, (2,): None, (3,): None}, {(1,): 0, (2,): 0, (3,): 2}:
+        coverage.add({"A.sol": {kind: {} for kind in KINDS} | {"lines": lines}}, [])
+    header, row, _ = coverage.table()
+    assert header.endswith("UNDECIDED LINES")
+    assert row.split() == ["A.sol", "33.3", "%", "(1/3)", "-", "-", "1"]
+    assert "DA:2,0" in coverage.lcov()
+
+
 def test_another_suite_starts_and_imports_nothing(python, project):
     (project / "conftest.py").unlink()
     (project / "test_vault.py").write_text(

@@ -8,7 +8,7 @@ import { snippet, whenLoaded } from '../parts.js';
 import { call } from '../rpc.js';
 import { sh } from '../shell.js';
 
-/** @typedef {{ line: number, hits: number }} Item */
+/** @typedef {{ line: number, hits: number, undecided?: boolean }} Item */
 /** @typedef {{ path: string, hash: string, lines: Item[], functions: Item[], branches: Item[], statements: Item[], undecidedStatements: number, undecidedBranches: number }} Covered */
 /** @typedef {{ builds: string[], files: Covered[], warnings: string[], gaps?: { message: string }[], text?: string }} Coverage */
 /** @typedef {{ contract: string, source?: string, function: string, calls: number, min: number, median: number, max: number }} GasRow */
@@ -69,8 +69,9 @@ const leftOut = (count, most, noun) => count > most && html`<p class="quiet olde
 /** @param {Item[]} items */
 function ratio(items) {
   const run = items.filter(({ hits }) => hits).length;
+  const open = items.filter(({ undecided }) => undecided).length;
   // Rounded down, so that only all of them are 100%.
-  return items.length ? html`${Math.floor((100 * run) / items.length)}% <small>${grouped(run)}/${grouped(items.length)}</small>` : html`<span class="quiet">none</span>`;
+  return items.length ? html`${Math.floor((100 * run) / items.length)}% <small>${grouped(run)}/${grouped(items.length)}${open > 0 && `, ${grouped(open)} undecided`}</small>` : html`<span class="quiet">none</span>`;
 }
 
 /**
@@ -82,7 +83,8 @@ function ratio(items) {
 function buildNote(builds, files) {
   const [statements, branches] = files.reduce(([a, b], file) => [a + file.undecidedStatements, b + file.undecidedBranches], [0, 0]);
   const hidden = `${plural(statements, 'statement')} and ${grouped(branches)} ${branches === 1 ? 'branch' : 'branches'}`;
-  const undecided = statements + branches > 0 ? ` Left out, because the compiled code does not show whether they ran: ${hidden}.` : '';
+  const isListed = files.some((file) => [...file.statements, ...file.branches].some((item) => item.undecided));
+  const undecided = statements + branches > 0 ? ` ${isListed ? 'Counted as not run' : 'Left out'}, because the compiled code does not show whether they ran: ${hidden}.` : '';
   return html`<p class="quiet build">${builds.length ? `Kind of build: ${printable(builds.join('; '))}.` : 'No known code has run.'}${undecided}</p>`;
 }
 
@@ -143,11 +145,14 @@ function gasView(report) {
  * @param {Covered} file
  */
 function marksOf({ lines, branches, statements }) {
-  const marks = new Map(lines.map(({ line, hits }) => [line, { kind: hits ? 'run' : 'missed', count: `${grouped(hits)}×`, note: '' }]));
+  const markOf = (/** @type {Item} */ { hits, undecided }) => undecided
+    ? { kind: 'undecided', count: '?', note: 'the compiled code does not show whether it ran' }
+    : { kind: hits ? 'run' : 'missed', count: `${grouped(hits)}×`, note: '' };
+  const marks = new Map(lines.map((item) => [item.line, markOf(item)]));
   for (const [items, note] of /** @type {const} */ ([[statements, 'a statement did not run'], [branches, 'a branch was not taken']])) {
-    for (const { line, hits } of items) {
+    for (const { line, hits, undecided } of items) {
       const mark = marks.get(line);
-      if (!hits && mark && mark.kind !== 'missed') Object.assign(mark, { kind: 'partly', note });
+      if (!hits && !undecided && mark && ['run', 'partly'].includes(mark.kind)) Object.assign(mark, { kind: 'partly', note });
     }
   }
   return marks;
@@ -168,7 +173,7 @@ function sourceView(report) {
     <p class="switches">${MEASURES.map((measure) => html`<span>${ratio(file[measure])} ${measure}</span>`)}${refreshButton()}</p>
     ${warned(report)}
     <div class="covered">
-      <p class="legend"><span class="run">run</span><span class="partly">partly run</span><span class="missed">missed</span></p>
+      <p class="legend"><span class="run">run</span><span class="partly">partly run</span><span class="missed">missed</span>${file.lines.some((item) => item.undecided) && html`<span class="undecided">undecided</span>`}</p>
       ${listing(text, (line) => marks.get(line) ?? { count: '' }, 'Source, with the number of runs of each line')}
     </div>
     ${buildNote(builds, [file])}`;

@@ -11,7 +11,7 @@ use crate::{
     node::{NodeError, reports},
     telemetry::Printer,
 };
-use praline_solidity::{CoverageReport, FileCoverage, Gap, GapKind};
+use praline_solidity::{Count, CoverageReport, FileCoverage, Gap, GapKind};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::{fmt, slice};
@@ -36,6 +36,10 @@ pub(super) enum CoverageError {
     #[error("the coverage of lines is {lines}, below the minimum of {min} %")]
     TooLow { lines: Share, min: f64 },
     #[error(
+        "the coverage of lines is {lines}, below the minimum of {min} %, because undecided lines count as not run; test them, compile without `viaIR`, or pass `--skip-undecided`"
+    )]
+    Undecided { lines: Share, min: f64 },
+    #[error(
         "the coverage of lines may be below the minimum of {0} %, because lines are left out; compile again, or `--exclude` them"
     )]
     Uncertain(f64),
@@ -53,13 +57,16 @@ struct Response {
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub(super) struct Share {
     covered: u32,
+    /// Those of the others that may have run.
+    undecided: u32,
     total: u32,
 }
 
 impl Share {
-    fn add(&mut self, hits: impl Iterator<Item = u64>) {
-        for hits in hits {
+    fn add(&mut self, counts: impl Iterator<Item = Count>) {
+        for Count { hits, undecided } in counts {
             self.covered += u32::from(hits > 0);
+            self.undecided += u32::from(undecided);
             self.total += 1;
         }
     }
@@ -71,7 +78,7 @@ impl Share {
 
 impl fmt::Display for Share {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { covered, total } = *self;
+        let Self { covered, total, .. } = *self;
         // Rounded down, so that only all is 100 %.
         match (u64::from(covered) * 1000).checked_div(total.into()) {
             Some(tenths) => write!(f, "{}.{} % ({covered}/{total})", tenths / 10, tenths % 10),
@@ -97,21 +104,22 @@ impl<'a> Summary<'a> {
             ..Self::default()
         };
         for file in files {
-            sum.lines.add(file.lines.iter().map(|line| line.hits));
+            sum.lines.add(file.lines.iter().map(|line| line.count));
             sum.functions
-                .add(file.functions.iter().map(|function| function.hits));
+                .add(file.functions.iter().map(|function| function.count));
             sum.branches
-                .add(file.branches.iter().map(|branch| branch.hits));
+                .add(file.branches.iter().map(|branch| branch.count));
         }
         sum
     }
 
-    fn cells(&self) -> [String; 4] {
+    fn cells(&self) -> [String; 5] {
         [
             self.path.unwrap_or("total").to_owned(),
             self.lines.to_string(),
             self.functions.to_string(),
             self.branches.to_string(),
+            self.lines.undecided.to_string(),
         ]
     }
 }
@@ -125,8 +133,12 @@ async fn show(flags: &CoverageFlags, printer: &Printer) -> Result<(), CoverageEr
     flags.lcov.as_deref().map(reports::prepare).transpose()?;
     let include = Some(&flags.include).filter(|include| !include.is_empty());
     let exclude = Some(&flags.exclude).filter(|exclude| !exclude.is_empty());
-    let options = json!([{"reset": flags.reset, "include": include, "exclude": exclude}]);
-    let response: Option<Response> = call(&flags.node.url, "cluster_coverage", options).await?;
+    let mut options = json!({"reset": flags.reset, "include": include, "exclude": exclude});
+    if flags.skip_undecided {
+        options["skipUndecided"] = true.into();
+    }
+    let response: Option<Response> =
+        call(&flags.node.url, "cluster_coverage", json!([options])).await?;
     let Response { report, warnings } = response.ok_or(CoverageError::NotMeasured)?;
     for warning in &warnings {
         printer.warning(warning);
@@ -146,12 +158,21 @@ async fn show(flags: &CoverageFlags, printer: &Printer) -> Result<(), CoverageEr
     if let Some(path) = &flags.lcov {
         reports::write(path, &report.lcov())?;
     }
+    let lines = print(&report, printer);
+    flags
+        .min
+        .map_or(Ok(()), |min| judge(lines, &report.gaps, min))
+}
+
+/// Prints the table with its notes, and returns the share of all lines.
+fn print(report: &CoverageReport, printer: &Printer) -> Share {
     let files = report.files.iter();
     let files: Vec<_> = files
         .map(|file| Summary::of(Some(&file.path), slice::from_ref(file)))
         .collect();
     let total = Summary::of(None, &report.files);
-    let mut rows = vec![["FILE", "LINES", "FUNCTIONS", "BRANCHES"].map(str::to_owned)];
+    let mut rows =
+        vec![["FILE", "LINES", "FUNCTIONS", "BRANCHES", "UNDECIDED LINES"].map(str::to_owned)];
     rows.extend(files.iter().chain([&total]).map(Summary::cells));
     let statements: usize = report
         .files
@@ -163,15 +184,28 @@ async fn show(flags: &CoverageFlags, printer: &Printer) -> Result<(), CoverageEr
         .iter()
         .map(|file| file.undecided_branches)
         .sum();
-    printer.text(with_numbers(&rows, 1));
+    printer.text(if total.lines.undecided > 0 {
+        with_numbers(&rows, 1)
+    } else {
+        let rows: Vec<_> = rows.into_iter().map(|[cells @ .., _]| cells).collect();
+        with_numbers(&rows, 1)
+    });
     printer.text(if report.builds.is_empty() {
         "\nNo known contract has run since the start or the last reset.".to_owned()
     } else {
         format!("\nBuilt {}.", report.builds.join(", and "))
     });
     if statements + branches > 0 {
+        let is_listed = (report.files.iter())
+            .any(|file| file.statements.iter().any(|it| it.count.undecided))
+            || total.branches.undecided > 0;
+        let treatment = if is_listed {
+            "Counted as not run"
+        } else {
+            "Left out"
+        };
         printer.text(format!(
-            "Left out, because the code does not show whether they ran: {statements} statements, {branches} branches."
+            "{treatment}, because the code does not show whether they ran: {statements} statements, {branches} branches."
         ));
     }
     for gap in &report.gaps {
@@ -181,10 +215,7 @@ async fn show(flags: &CoverageFlags, printer: &Printer) -> Result<(), CoverageEr
         "files": files, "total": total, "builds": report.builds, "gaps": report.gaps,
         "undecidedStatements": statements, "undecidedBranches": branches,
     }));
-    let lines = total.lines;
-    flags
-        .min
-        .map_or(Ok(()), |min| judge(lines, &report.gaps, min))
+    total.lines
 }
 
 /// Checks that the share of lines reaches a minimum, whatever the gaps hide.
@@ -198,8 +229,14 @@ fn judge(lines: Share, gaps: &[Gap], min: f64) -> Result<(), CoverageError> {
         total: lines.total.saturating_add(hidden),
         ..lines
     };
-    if lines.is_below(min) {
+    let decided = Share {
+        total: lines.total - lines.undecided,
+        ..lines
+    };
+    if decided.is_below(min) {
         Err(CoverageError::TooLow { lines, min })
+    } else if lines.is_below(min) {
+        Err(CoverageError::Undecided { lines, min })
     } else if worst.is_below(min) {
         Err(CoverageError::Uncertain(min))
     } else {

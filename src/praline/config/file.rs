@@ -178,6 +178,7 @@ pub(super) struct MeasureSection {
     pub(super) coverage_include: Option<Vec<String>>,
     #[serde(deserialize_with = "list")]
     pub(super) exclude: Option<Vec<String>>,
+    pub(super) skip_undecided: bool,
     pub(super) gas_report: Option<PathBuf>,
 }
 

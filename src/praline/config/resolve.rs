@@ -232,6 +232,7 @@ fn measures(section: MeasureSection, origins: &Provenance<'_>) -> Result<Measure
         coverage: section.coverage,
         include,
         exclude,
+        skip_undecided: section.skip_undecided,
         gas_report: section.gas_report,
     })
 }

@@ -10,8 +10,8 @@ from ._node import Node
 # The fields that name an item of each kind.
 KINDS = {"lines": ("line",), "functions": ("line", "name"), "branches": ("line", "block", "branch")}
 
-# Hits by path, kind and item.
-Items = dict[tuple[Any, ...], int]
+# Hits by path, kind and item. An undecided item has `None`.
+Items = dict[tuple[Any, ...], int | None]
 Files = dict[str, dict[str, Items]]
 
 
@@ -40,17 +40,20 @@ class Coverage:
             self.files[path] = {kind: _sum(earlier[kind], kinds[kind]) for kind in KINDS} if earlier else kinds
 
     def table(self) -> Iterator[str]:
-        rows = [["FILE", *map(str.upper, KINDS)]]
+        rows = [["FILE", *map(str.upper, KINDS), "UNDECIDED LINES"]]
         groups = [(path, [kinds]) for path, kinds in sorted(self.files.items())]
         for name, files in [*groups, ("total", list(self.files.values()))]:
-            rows.append([name, *(_share([hits for file in files for hits in file[kind].values()]) for kind in KINDS)])
+            counts = {kind: [hits for file in files for hits in file[kind].values()] for kind in KINDS}
+            rows.append([name, *map(_share, counts.values()), str(counts["lines"].count(None))])
+        if rows[-1][-1] == "0":
+            rows = [row[:-1] for row in rows]
         widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
         for name, *cells in rows:
             yield "  ".join([name.ljust(widths[0]), *map(str.rjust, cells, widths[1:], strict=True)])
 
     def lcov(self) -> Iterator[str]:
         for path, kinds in sorted(self.files.items()):
-            lines, functions, branches = (dict(sorted(kinds[kind].items())) for kind in KINDS)
+            lines, functions, branches = ({it: kinds[kind][it] or 0 for it in sorted(kinds[kind])} for kind in KINDS)
             ran = {line for (line,), hits in lines.items() if hits}
             # lcov rejects a line that ran without any of its branches, as when its condition has reverted.
             rejected = ran - {line for (line, *_), hits in branches.items() if hits}
@@ -69,16 +72,24 @@ class Coverage:
 
 
 def _items_of(file: dict[str, Any]) -> dict[str, Items]:
-    return {kind: {tuple(map(item.get, key)): item["hits"] for item in file[kind]} for kind, key in KINDS.items()}
+    return {
+        kind: {tuple(map(item.get, key)): None if item.get("undecided") else item["hits"] for item in file[kind]}
+        for kind, key in KINDS.items()
+    }
 
 
 def _sum(one: Items, other: Items) -> Items:
-    """A node leaves out an item that may have run, so another node's zero does not show that it was missed."""
-    sums = {item: one.get(item, 0) + other.get(item, 0) for item in one | other}
-    return {item: hits for item, hits in sums.items() if hits or (item in one and item in other)}
+    """An item that may have run at one node was not missed. With `--skip-undecided`, that node lacks it."""
+    sums: Items = {}
+    for item in one | other:
+        counts = [part[item] for part in (one, other) if item in part]
+        hits = sum(filter(None, counts))
+        if hits or (item in one and item in other):
+            sums[item] = hits or (None if None in counts else 0)
+    return sums
 
 
-def _share(hits: list[int]) -> str:
+def _share(hits: list[int | None]) -> str:
     covered = sum(map(bool, hits))
     # Rounded down, so that only all is 100 %.
     return f"{covered * 1000 // len(hits) / 10} % ({covered}/{len(hits)})" if hits else "-"

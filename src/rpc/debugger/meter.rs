@@ -41,6 +41,8 @@ pub struct Measures {
     pub include: Vec<String>,
     /// The globs of the sources that both reports leave out.
     pub exclude: Vec<String>,
+    /// Whether coverage leaves out what is undecided.
+    pub skip_undecided: bool,
     /// The gas by function.
     pub gas_report: Option<std::path::PathBuf>,
 }
@@ -54,9 +56,8 @@ const BLOCKS: usize = Group::ALL.len();
 pub(crate) struct Meter {
     coverage: Option<Mutex<Ledger<Coverage>>>,
     gas: Option<Mutex<Ledger<GasUsage>>>,
-    /// What a report includes and excludes unless its request names others.
-    include: Vec<String>,
-    exclude: Vec<String>,
+    /// What a report has unless its request says otherwise.
+    defaults: Measures,
     lanes: Vec<Lane<Job>>,
     contracts: Arc<Contracts>,
     host: Arc<dyn Host>,
@@ -163,8 +164,7 @@ impl Meter {
         let meter = Arc::new(Self {
             coverage: coverage.as_ref().map(|_| Mutex::new(Ledger::new(origin))),
             gas: gas.as_ref().map(|_| Mutex::new(Ledger::new(origin))),
-            include: measures.include.clone(),
-            exclude: measures.exclude.clone(),
+            defaults: measures.clone(),
             lanes,
             contracts: Arc::clone(contracts),
             host: Arc::clone(host),
@@ -185,8 +185,9 @@ impl Meter {
         include: Option<&[String]>,
         exclude: Option<&[String]>,
     ) -> Result<Scope, String> {
-        Scope::including(include.unwrap_or(&self.include))
-            .excluding(exclude.unwrap_or(&self.exclude))
+        let mut scope = Scope::including(include.unwrap_or(&self.defaults.include));
+        scope.skips_undecided = self.defaults.skip_undecided;
+        scope.excluding(exclude.unwrap_or(&self.defaults.exclude))
     }
 
     /// Measures the transactions of a chain from now on.

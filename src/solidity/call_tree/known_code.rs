@@ -150,7 +150,10 @@ impl<'a> KnownCode<'a> {
         let (range, name) = (&caller.function.range, callee.function.name.as_str());
         let mut leading = tokens(caller.source.text.get(range.clone())?)
             .skip(2)
-            .filter(|(_, word)| *word == name || self.program.reach(word).contains(name));
+            .filter(|(_, word)| {
+                let word = caller.source.original(word);
+                word == name || self.program.reach(word).contains(name)
+            });
         let (offset, word) = leading.next().filter(|_| leading.next().is_none())?;
         let bytes = range.start + offset..range.start + offset + word.len();
         // A function that is used as a value is called somewhere else.

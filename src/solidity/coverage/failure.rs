@@ -1,8 +1,9 @@
 //! Finds the statement that has made a frame's revert data, and the calls that have led to it.
 
-use super::{marked, marks::Build, program::Program, reasons, walk::Walk};
+use super::{File, marked, marks::Build, program::Program, reasons, walk::Walk};
 use crate::{Compiled, code_map::Span};
 use praline_chain::evm::trace::failed_run::{End, Frame};
+use std::ptr;
 
 /// Returns the stack of a frame that has reverted with data of its own, the outermost span first. It is `None` if no
 /// statement has that data, and without the optimizer, where the source map alone tells it.
@@ -49,6 +50,37 @@ pub(crate) fn called_function<'a>(contract: &'a Compiled, input: &[u8]) -> Optio
     let mut span = span_of(contract, program, *target.units.first()?)?;
     span.widen();
     Some(span)
+}
+
+/// Returns the functions and modifiers that the function of a span may call, each with the offset of
+/// its name in that call.
+pub(crate) fn calls_in<'a>(contract: &'a Compiled, caller: &Span<'_>) -> Vec<(usize, Span<'a>)> {
+    let derived = contract.derived();
+    let is_own = |file: &File| ptr::eq(&raw const *file.source, caller.source);
+    let Some(number) = derived.files.iter().position(is_own) else {
+        return Vec::new();
+    };
+
+    let program = derived.program();
+    let nodes = &caller.source.flow().nodes;
+    let bytes = &caller.function.range;
+    let [first, end] = [bytes.start, bytes.end].map(|byte| {
+        program.offsets[number] + nodes.partition_point(|node| node.bytes.start < byte)
+    });
+    let mut calls = Vec::new();
+    for target in program.steps[first..end]
+        .iter()
+        .flat_map(|step| &step.calls)
+    {
+        if let Some(at) = target.name_at {
+            let callees = target
+                .units
+                .iter()
+                .filter_map(|unit| span_of(contract, program, *unit));
+            calls.extend(callees.map(|callee| (at, callee)));
+        }
+    }
+    calls
 }
 
 /// Returns the text of a step. Those of the dispatcher are in no file.

@@ -3,7 +3,9 @@
 //! A *unit* is what runs from top to bottom: a function, also of assembly, a modifier, an initializer, or one iteration of a loop. A loop
 //! statement calls its iterations. A unit is named by the index of its first node, and its edges only lead forward.
 //!
-//! *Invariant.* Nodes are ordered by their first byte, and a node comes before those that it contains.
+//! *Invariants.* Nodes are ordered by their first byte, and a node comes before those that it contains.
+//! Names are as the text has them, joined with dots to a *path*, because only the other files tell
+//! what they mean.
 
 use alloy::primitives::Selector;
 use std::{collections::HashMap, ops::Range};
@@ -21,13 +23,9 @@ pub(crate) struct Flow {
     pub(super) contracts: Vec<Contract>,
     /// The sides of each `if`, `?:`, `require`, `assert`, `try` and `switch`.
     pub(super) forks: Vec<Vec<usize>>,
-    /// The names of the functions that `using` binds to operators.
-    pub(super) operators: Vec<String>,
-    /// The types of state variables and of the fields of structs, by the name of the contract or struct and their own.
-    pub(super) members: HashMap<(String, String), Type>,
-    pub(super) structs: Vec<String>,
-    /// The names and texts of the constants that are strings.
-    pub(super) texts: Vec<(String, String)>,
+    pub(super) attachments: Vec<Attachment>,
+    /// The types of state variables and of the fields of structs, by their [paths](member_path).
+    pub(super) members: HashMap<String, Type>,
     pub(super) has_assembly: bool,
     /// Whether a state variable or a field has the type of a function.
     pub(super) stores_functions: bool,
@@ -113,11 +111,11 @@ pub(super) struct Node {
 pub(super) enum Reason {
     /// The message of `require` or `revert`.
     Text(String),
-    /// The name of a constant with such a message.
+    /// The path of a constant with such a message.
     Constant(String),
-    /// The name of a custom error.
+    /// The path of a custom error. In a program, it is its name, or its signature if it has namesakes.
     Named(String),
-    /// The name of a custom error, and a string among its arguments.
+    /// The path of a custom error, and a string among its arguments.
     Labelled(String, String),
     /// The selector that assembly has written.
     Selector(Selector),
@@ -130,7 +128,9 @@ pub(super) enum Reason {
 #[derive(Debug)]
 pub(super) struct Call {
     pub(super) name: String,
-    /// The token before the dot, if there is one.
+    /// The offset of that name.
+    pub(super) at: usize,
+    /// The path before the dot, if there is a dot. It is empty for another expression.
     pub(super) qualifier: Option<String>,
     /// The number of arguments; `None` for a function that is used as a value.
     pub(super) arguments: Option<usize>,
@@ -144,8 +144,8 @@ pub(super) struct Call {
 /// As much of a type as tells most overloads apart.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Type {
-    /// The name of the type, or that of its innermost elements.
-    pub(super) name: String,
+    /// The path of the type, or that of its innermost elements.
+    pub(super) path: String,
     /// The number of arrays and mappings around these.
     pub(super) depth: usize,
 }
@@ -163,8 +163,8 @@ pub(super) struct Variable {
 #[derive(Debug)]
 pub(super) struct Function {
     pub(super) name: String,
-    /// The types of its parameters.
-    pub(super) parameters: Vec<String>,
+    /// The type of each parameter, as its paths and signs.
+    pub(super) parameters: Vec<Vec<String>>,
     pub(super) first: Option<Type>,
     pub(super) visibility: Visibility,
     pub(super) unit: usize,
@@ -184,6 +184,33 @@ pub(super) struct Contract {
     pub(super) is_library: bool,
     /// The names of its public state variables, which may override functions.
     pub(super) getters: Vec<String>,
+}
+
+/// A library or a function that `using` names.
+#[derive(Debug)]
+pub(super) struct Attachment {
+    pub(super) path: String,
+    pub(super) is_library: bool,
+    pub(super) is_operator: bool,
+    pub(super) is_global: bool,
+}
+
+/// Returns the tokens of a path.
+pub(super) fn words_of(path: &str) -> Vec<&str> {
+    path.split('.')
+        .flat_map(|name| [".", name])
+        .skip(1)
+        .collect()
+}
+
+pub(super) fn last_name(path: &str) -> &str {
+    path.rsplit('.').next().unwrap_or(path)
+}
+
+/// Returns the path of a state variable, or of a field of a struct, from the top of its file.
+pub(super) fn member_path(contract: Option<&str>, structure: Option<&str>, name: &str) -> String {
+    let names = contract.into_iter().chain(structure).chain([name]);
+    Vec::from_iter(names).join(".")
 }
 
 impl Flow {

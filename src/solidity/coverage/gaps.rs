@@ -1,6 +1,7 @@
 //! Selects the files of a report, and names what it lacks of them.
 //!
-//! *Invariant.* A line that a gap may hide is left out, and counted in one gap. So a gate can assume the worst.
+//! *Invariant.* A line that a gap may hide is undecided, or else left out and counted in one gap. So
+//! a gate can assume the worst.
 
 use super::{Coverage, CoverageReport, File, report::Counted};
 use crate::{
@@ -56,7 +57,12 @@ impl Coverage {
             project,
             scope,
             files: files
-                .map(|(path, file)| (path, Counted::new(file, self.sources.get(&file.key()))))
+                .map(|(path, file)| {
+                    (
+                        path,
+                        Counted::new(file, self.sources.get(&file.key()), scope),
+                    )
+                })
                 .collect(),
             named: BTreeSet::new(),
             gaps: Vec::new(),
@@ -92,7 +98,8 @@ impl Survey<'_> {
         });
     }
 
-    /// Leaves out what seems not to have run of some files. Returns the number of those lines, unless there is no such file.
+    /// Makes undecided what seems not to have run of some files. Returns the number of lines that
+    /// the report loses by that, unless there is no such file.
     fn blur(&mut self, is_meant: impl Fn(&File) -> bool) -> Option<usize> {
         let meant = self
             .files
@@ -111,7 +118,7 @@ impl Survey<'_> {
             hash,
             source: outlined(path, hash, &text),
         };
-        Some(Counted::new(&file, None).blur())
+        Some(Counted::new(&file, None, self.scope).lines())
     }
 
     fn unreadable_artifacts(&mut self) {

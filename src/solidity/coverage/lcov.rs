@@ -1,6 +1,6 @@
 //! Writes a report in the tracefile format of lcov.
 
-use super::{BranchCoverage, CoverageReport, FileCoverage};
+use super::{BranchCoverage, Count, CoverageReport, FileCoverage};
 use crate::printable;
 use std::fmt;
 
@@ -29,22 +29,31 @@ impl fmt::Display for Record<'_> {
             writeln!(f, "FN:{},{}", function.line, printable(&function.name))?;
         }
         for function in &file.functions {
-            writeln!(f, "FNDA:{},{}", function.hits, printable(&function.name))?;
+            writeln!(
+                f,
+                "FNDA:{},{}",
+                function.count.hits,
+                printable(&function.name)
+            )?;
         }
-        totals(f, "FN", file.functions.iter().map(|function| function.hits))?;
+        totals(
+            f,
+            "FN",
+            file.functions.iter().map(|function| function.count.hits),
+        )?;
         let mut counts = Vec::new();
         for branches in file.branches.chunk_by(|a, b| a.line == b.line) {
             let number = branches[0].line;
             let line = file.lines.binary_search_by_key(&number, |line| line.line);
-            let has_run = line.is_ok_and(|index| file.lines[index].hits > 0);
+            let has_run = line.is_ok_and(|index| file.lines[index].count.hits > 0);
             // lcov 2 rejects a line that ran without any of its branches, as when its condition has reverted.
-            if has_run && branches.iter().all(|branch| branch.hits == 0) {
+            if has_run && branches.iter().all(|branch| branch.count.hits == 0) {
                 continue;
             }
             for BranchCoverage {
                 block,
                 branch,
-                hits,
+                count: Count { hits, .. },
                 ..
             } in branches
             {
@@ -59,9 +68,9 @@ impl fmt::Display for Record<'_> {
         }
         totals(f, "BR", counts.into_iter())?;
         for line in &file.lines {
-            writeln!(f, "DA:{},{}", line.line, line.hits)?;
+            writeln!(f, "DA:{},{}", line.line, line.count.hits)?;
         }
-        totals(f, "L", file.lines.iter().map(|line| line.hits))?;
+        totals(f, "L", file.lines.iter().map(|line| line.count.hits))?;
         writeln!(f, "end_of_record")
     }
 }

@@ -33,20 +33,22 @@ mod walk;
 mod witness;
 
 pub use report::{
-    BranchCoverage, CoverageReport, FileCoverage, FunctionCoverage, LineCoverage, StatementCoverage,
+    BranchCoverage, Count, CoverageReport, FileCoverage, FunctionCoverage, LineCoverage,
+    StatementCoverage,
 };
 pub(crate) use {
-    failure::{called_function, stack_at_revert},
+    failure::{called_function, calls_in, stack_at_revert},
     flow::Flow,
 };
 
 use crate::{
     Bundle, Compiled, GapKind, INCLUDED, Project, Scope, Value,
     artifacts::{outlined, usual},
-    code_map::CodeMap,
+    code_map::{CodeMap, Span},
     outline::Source,
     scope::{DEPENDENCIES, group},
     storage::Layout,
+    types::{NamedTypes, Remapping},
 };
 use alloy::{
     primitives::{B256, keccak256},
@@ -119,6 +121,7 @@ pub(crate) struct Derived {
     edited: Vec<(String, Option<B256>)>,
     /// The index of the file that declares the contract.
     own: Option<usize>,
+    remappings: Vec<Remapping>,
     build: Option<Build>,
     is_live: bool,
     /// Whether it has the contract's own file, and all that this imports.
@@ -152,13 +155,12 @@ impl Derived {
                 source,
             });
         }
-        let metadata = record
-            .metadata
-            .as_deref()
-            .filter(|_| !bundle.edited.is_empty());
-        let metadata: serde_json::Value = metadata
+        let metadata: serde_json::Value = (record.metadata.as_deref())
             .and_then(|text| serde_json::from_str(text).ok())
             .unwrap_or_default();
+        let remappings = metadata["settings"]["remappings"].as_array();
+        let remappings = (remappings.into_iter().flatten())
+            .filter_map(|remapping| Remapping::parse(remapping.as_str()?));
         let edited = |path: &String| {
             (
                 usual(path),
@@ -175,6 +177,7 @@ impl Derived {
                 && files.len() == record.sources.len(),
             files,
             own,
+            remappings: remappings.collect(),
             build: record.metadata.as_deref().and_then(Build::of_metadata),
             is_live: record.is_live,
             ..Self::default()
@@ -192,12 +195,33 @@ impl Derived {
     pub(crate) fn layout(&self, compiled: &serde_json::Value) -> Layout {
         let own = self.own.filter(|_| self.edited.is_empty());
         let own = own.map(|own| &*self.files[own].source);
-        Layout::new(
-            &self.name,
-            own,
+        Layout::new(&self.name, own, &self.types(), compiled)
+    }
+
+    /// Returns the declarations of its sources.
+    pub(crate) fn types(&self) -> NamedTypes<'_> {
+        NamedTypes::new(
             self.sources().map(AsRef::as_ref).collect(),
-            compiled,
+            &self.remappings,
         )
+    }
+
+    /// Returns whether a source declares the contract, as any may if the artifact does not say.
+    pub(crate) fn may_be_own(&self, source: &Source) -> bool {
+        (self.own).is_none_or(|own| std::ptr::eq(&raw const *self.files[own].source, source))
+    }
+
+    /// Returns whether a span is in the contract itself, and not in a base of the same name.
+    pub(crate) fn declares(&self, span: &Span<'_>) -> bool {
+        span.contract() == Some(&self.name) && self.may_be_own(span.source)
+    }
+
+    fn program(&self) -> &Program {
+        self.program.get_or_init(|| {
+            let mut program = Program::new(&self.files, self.types(), &self.name, self.own);
+            program.is_whole &= self.edited.is_empty();
+            program
+        })
     }
 
     /// Returns the path of the contract's source from the project's root.
@@ -242,11 +266,7 @@ fn marked(contract: &Compiled, is_creation: bool) -> Option<(&Program, &Marks)> 
     if derived.files.is_empty() {
         return None;
     }
-    let program = (derived.program).get_or_init(|| {
-        let mut program = Program::new(&derived.files, &derived.name, derived.own);
-        program.is_whole &= derived.edited.is_empty();
-        program
-    });
+    let program = derived.program();
     let marks = derived.marks[usize::from(is_creation)].get_or_init(|| {
         let (map, sources) = contract.source_map(is_creation)?;
         let code = contract.template(is_creation);
@@ -495,6 +515,7 @@ fn reasons(data: &[u8], contract: &Compiled, program: &Program) -> Vec<usize> {
                 reasons.push(Reason::Labelled(error.name().to_owned(), text));
             }
         }
+        reasons.push(Reason::Named(error.signature()));
         reasons.push(Reason::Named(error.name().to_owned()));
     }
     reasons.extend(

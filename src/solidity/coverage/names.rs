@@ -1,21 +1,23 @@
-//! Finds the functions that a name may mean in a contract: by inheritance, the number of arguments, and the type of the
-//! first one if that is a variable.
+//! Finds the functions that a name may mean in a contract: by imports, inheritance, the number of
+//! arguments, and the type of the first one if that is a variable.
 //!
 //! Overloads that these do not tell apart all remain possible.
 
+mod attached;
+mod overloads;
+mod reasons;
+
 use super::{
     File,
-    flow::{Call, Contract, Function, Kind, Type, Variable, Visibility},
+    flow::{Call, Contract, Function, Kind, Visibility, words_of},
     program::Target,
 };
 use crate::{
-    syntax::{CONSTRUCTOR, FALLBACK, RECEIVE, Syntax},
-    types::{NameScope, NamedTypes},
+    syntax::{CONSTRUCTOR, FALLBACK, RECEIVE},
+    types::{Definition, Meaning, NameScope, NamedTypes},
 };
-use std::{
-    cell::OnceCell,
-    collections::{HashMap, HashSet},
-};
+use attached::Attached;
+use std::{collections::HashMap, ptr};
 
 /// A contract, by the index of its file and its index there.
 type Id = (usize, usize);
@@ -24,6 +26,7 @@ type Id = (usize, usize);
 #[derive(Clone, Copy)]
 struct Declared<'a> {
     function: &'a Function,
+    file: usize,
     owner: Option<Id>,
     unit: usize,
 }
@@ -33,8 +36,7 @@ pub(super) struct Names<'a> {
     offsets: Vec<usize>,
     contracts: HashMap<&'a str, Vec<Id>>,
     types: NamedTypes<'a>,
-    /// The libraries that `using` names, each with the file in which it applies, or `None` for all.
-    attached: OnceCell<Vec<(Id, Option<usize>)>>,
+    attached: Attached<'a>,
     functions: HashMap<&'a str, Vec<Declared<'a>>>,
     /// Each contract with its bases, the most derived first.
     lines: HashMap<Id, Vec<Id>>,
@@ -48,6 +50,7 @@ pub(super) struct Names<'a> {
 impl<'a> Names<'a> {
     pub(super) fn new(
         files: &'a [File],
+        types: NamedTypes<'a>,
         offsets: &[usize],
         name: &str,
         own: Option<usize>,
@@ -56,8 +59,8 @@ impl<'a> Names<'a> {
             files,
             offsets: offsets.to_vec(),
             contracts: HashMap::new(),
-            types: NamedTypes::new(files.iter().map(|file| &*file.source).collect()),
-            attached: OnceCell::new(),
+            types,
+            attached: Attached::default(),
             functions: HashMap::new(),
             lines: HashMap::new(),
             line: Vec::new(),
@@ -75,6 +78,7 @@ impl<'a> Names<'a> {
                 let named = names.functions.entry(&function.name).or_default();
                 named.push(Declared {
                     function,
+                    file: number,
                     owner: (flow.nodes[function.unit].contract).map(|index| (number, index)),
                     unit: offsets[number] + function.unit,
                 });
@@ -94,6 +98,7 @@ impl<'a> Names<'a> {
                 names.is_whole = true;
             }
         }
+        names.attached = names.find_attached();
         names
     }
 
@@ -101,73 +106,64 @@ impl<'a> Names<'a> {
         &self.files[file].source.flow().contracts[index]
     }
 
-    fn scope_of(&self, id: Id) -> NameScope<'a> {
+    /// Returns the scope of the names in a contract, or at the top of a file.
+    fn scope_of(&self, file: usize, contract: Option<Id>) -> NameScope<'a> {
         NameScope {
-            source: &self.files[id.0].source,
-            contract: Some(&self.contract(id).name),
+            source: &self.files[file].source,
+            contract: contract.map(|id| self.contract(id).name.as_str()),
         }
     }
 
     fn id_of(&self, scope: NameScope<'a>) -> Option<Id> {
         let mut namesakes = self.contracts.get(scope.contract?)?.iter().copied();
-        namesakes.find(|id| self.scope_of(*id) == scope)
+        namesakes.find(|id| self.scope_of(id.0, Some(*id)) == scope)
     }
 
     /// Returns a contract with its bases, the most derived first.
     fn line_of(&self, id: Id) -> Option<Vec<Id>> {
-        let lineage = self.types.lineage(self.scope_of(id), 0)?;
+        let lineage = self.types.lineage(self.scope_of(id.0, Some(id)))?;
         lineage.into_iter().map(|base| self.id_of(base)).collect()
     }
 
-    /// Returns the contracts or libraries that a name may mean in a file. That is one, unless the
-    /// file's imports cannot be followed.
-    fn contracts_named(&self, name: &'a str, file: usize) -> Option<Vec<Id>> {
-        let user = NameScope {
-            source: &self.files[file].source,
-            contract: None,
-        };
-        let resolved = self
+    /// Returns the contract or library that a declaration is.
+    fn contract_of(&self, (name, (scope, definition)): Meaning<'_, 'a>) -> Option<Id> {
+        let contract = matches!(definition, Definition::Contract(_)).then_some(name);
+        self.id_of(NameScope { contract, ..*scope })
+    }
+
+    /// Returns the free functions among some declarations.
+    fn free_functions(&self, mut meanings: Vec<Meaning<'_, 'a>>) -> Vec<Declared<'a>> {
+        // Each overload is a declaration of its own.
+        meanings.dedup_by_key(|(name, (scope, _))| (*name, ptr::from_ref(scope.source)));
+        let functions = meanings.into_iter().flat_map(|(name, (scope, _))| {
+            let named = self.named(name).iter().copied();
+            named.filter(|declared| self.scope_of(declared.file, declared.owner) == *scope)
+        });
+        functions
+            .filter(|declared| declared.owner.is_none())
+            .collect()
+    }
+
+    /// Returns the functions that `qualifier.name` means, unless the qualifier is a value.
+    fn qualified(
+        &self,
+        qualifier: &'a str,
+        name: &'a str,
+        file: usize,
+        caller: Option<Id>,
+    ) -> Option<Vec<Declared<'a>>> {
+        let meanings = self
             .types
-            .find(&[name], user)
-            .and_then(|(original, (scope, _))| {
-                self.id_of(NameScope {
-                    contract: Some(original),
-                    ..*scope
-                })
-            });
-        resolved
-            .map(|id| vec![id])
-            .or_else(|| self.contracts.get(name).cloned())
-    }
-
-    /// Returns whether a library's functions may be called on values in a file. Only a library with
-    /// a namesake needs the search. Before Solidity 0.7, contracts inherit `using`.
-    fn may_be_attached(&self, library: Id, file: usize, caller: Option<Id>) -> bool {
-        if self.contracts[self.contract(library).name.as_str()].len() == 1 {
-            return true;
-        }
-
-        let bases = caller.and_then(|caller| self.lines.get(&caller));
-        let applies = |place: usize| {
-            place == file || bases.is_some_and(|bases| bases.iter().any(|base| base.0 == place))
-        };
-        let mut attached = self.attached.get_or_init(|| self.find_attached()).iter();
-        attached.any(|(id, place)| *id == library && place.is_none_or(applies))
-    }
-
-    fn find_attached(&self) -> Vec<(Id, Option<usize>)> {
-        let mut attached = Vec::new();
-        for (number, file) in self.files.iter().enumerate() {
-            let syntax = Syntax::new(&file.source.text);
-            for start in syntax.all().filter(|at| syntax.word(*at) == "using") {
-                let end = syntax.find(start..syntax.tokens.len(), &[";"]);
-                let place = (syntax.word(end - 1) != "global").then_some(number);
-                let names = start + 1..syntax.find(start..end, &["for"]);
-                let named = names.filter_map(|at| self.contracts_named(syntax.word(at), number));
-                attached.extend(named.flatten().map(|id| (id, place)));
+            .meanings(&words_of(qualifier), self.scope_of(file, None));
+        let lists = meanings.into_iter().filter_map(|meaning| {
+            if let (_, Definition::File(file)) = meaning.1 {
+                return Some(self.free_functions(self.types.globals(name, *file)));
             }
-        }
-        attached
+            let own = [self.contract_of(meaning)?];
+            let line = self.lines.get(&own[0]).map_or(&own[..], Vec::as_slice);
+            Some(self.visible(name, line, caller))
+        });
+        lists.reduce(|all, more| [all, more].concat())
     }
 
     fn named(&self, name: &str) -> &[Declared<'a>] {
@@ -176,14 +172,14 @@ impl<'a> Names<'a> {
 
     /// Returns the functions of a name that no earlier contract of a line overrides.
     fn visible(&self, name: &str, line: &[Id], caller: Option<Id>) -> Vec<Declared<'a>> {
-        let (mut visible, mut overridden) = (Vec::new(), HashSet::new());
+        let mut visible = Vec::new();
         for &contract in line {
             for declared in self.named(name) {
                 let is_hidden =
                     declared.function.visibility == Visibility::Private && declared.owner != caller;
                 if declared.owner == Some(contract)
                     && !is_hidden
-                    && (overridden.insert(&declared.function.parameters) || !self.is_whole)
+                    && !(self.is_whole && visible.iter().any(|own| self.overrides(own, declared)))
                 {
                     visible.push(*declared);
                 }
@@ -198,29 +194,14 @@ impl<'a> Names<'a> {
         let mut found = if let Some(mut found) = self.called_by_name(call, file, caller) {
             let fits = |count| call.arguments.is_none_or(|arguments| arguments == count);
             found.retain(|declared| fits(declared.function.parameters.len()));
-            self.narrow(&mut found, call.first.as_ref(), caller);
+            self.narrow(&mut found, call.first.as_ref(), file, caller);
             found
         } else {
-            // The value before the dot is the first argument, or the call is external, or the name is an import's.
-            let fits = |declared: &Declared<'_>| {
-                let more = (call.arguments)
-                    .and_then(|count| declared.function.parameters.len().checked_sub(count));
-                match declared.owner {
-                    Some(owner) => {
-                        self.contract(owner).is_library
-                            && more == Some(1)
-                            && self.may_be_attached(owner, file, caller)
-                    }
-                    None => matches!(more, Some(0 | 1)),
-                }
-            };
-            let mut found = self
-                .named(&call.name)
-                .iter()
-                .copied()
-                .filter(fits)
-                .collect();
-            is_certain &= self.narrow(&mut found, call.receiver.as_ref(), caller);
+            // The value before the dot is the first argument, or the call is external.
+            let mut found = self.attached_in(&call.name, file, caller);
+            let count = call.arguments.map(|arguments| arguments + 1);
+            found.retain(|declared| Some(declared.function.parameters.len()) == count);
+            is_certain &= self.narrow(&mut found, call.receiver.as_ref(), file, caller);
             found
         };
         found.retain(|declared| {
@@ -241,6 +222,7 @@ impl<'a> Names<'a> {
         Target {
             is_certain: is_certain && found.len() == 1,
             is_value: call.arguments.is_none(),
+            name_at: Some(call.at),
             units: found.iter().map(|declared| declared.unit).collect(),
         }
     }
@@ -252,95 +234,30 @@ impl<'a> Names<'a> {
         file: usize,
         caller: Option<Id>,
     ) -> Option<Vec<Declared<'a>>> {
+        // Most names are those of variables.
+        if self.named(&call.name).is_empty() && self.types.named(&call.name).next().is_none() {
+            return Some(Vec::new());
+        }
         let position = self.line.iter().position(|id| Some(*id) == caller);
         Some(match call.qualifier.as_deref() {
-            _ if self.named(&call.name).is_empty() => Vec::new(),
             Some("this") => Vec::new(),
             Some("super") => {
                 let after = position.filter(|_| self.is_whole).map_or(0, |at| at + 1);
                 self.visible(&call.name, &self.line[after..], caller)
             }
-            Some(name) => {
-                let own = |id: Id| self.lines.get(&id).cloned().unwrap_or_else(|| vec![id]);
-                let lines = self.contracts_named(name, file)?.into_iter().map(own);
-                lines
-                    .flat_map(|line| self.visible(&call.name, &line, caller))
-                    .collect()
-            }
+            Some(qualifier) => self.qualified(qualifier, &call.name, file, caller)?,
             None => {
                 let own = Vec::from_iter(caller);
                 let line = if position.is_some() { &self.line } else { &own };
-                let mut found = self.visible(&call.name, line, caller);
+                let found = self.visible(&call.name, line, caller);
                 if found.is_empty() {
-                    found.extend(
-                        self.named(&call.name)
-                            .iter()
-                            .filter(|declared| declared.owner.is_none()),
-                    );
+                    let source = &*self.files[file].source;
+                    self.free_functions(self.types.globals(&call.name, Some(source)))
+                } else {
+                    found
                 }
-                found
             }
         })
-    }
-
-    /// Keeps the functions that can take a variable as their first argument. Returns whether they have just its type.
-    fn narrow(
-        &self,
-        found: &mut Vec<Declared<'a>>,
-        first: Option<&Variable>,
-        caller: Option<Id>,
-    ) -> bool {
-        let Some(given) = first
-            .filter(|_| !found.is_empty())
-            .and_then(|first| self.type_of(first, caller))
-        else {
-            return false;
-        };
-        let is_exact = |declared: &Declared<'_>| declared.function.first.as_ref() == Some(&given);
-        if found.iter().any(is_exact) {
-            found.retain(is_exact);
-            return true;
-        }
-        // Numbers and contracts convert to other types, but to no struct and no array.
-        let is_struct = |name: &String| {
-            self.files
-                .iter()
-                .any(|file| file.source.flow().structs.contains(name))
-        };
-        let converts = |taken: &Type| {
-            taken.depth == given.depth && is_struct(&taken.name) == is_struct(&given.name)
-        };
-        found.retain(|declared| declared.function.first.as_ref().is_none_or(converts));
-        false
-    }
-
-    fn type_of(&self, variable: &Variable, caller: Option<Id>) -> Option<Type> {
-        let member = |owner: &str, name: &str| {
-            let key = (owner.to_owned(), name.to_owned());
-            let mut types = self
-                .files
-                .iter()
-                .filter_map(|file| file.source.flow().members.get(&key));
-            let first = types.next()?;
-            types.all(|other| other == first).then(|| first.clone())
-        };
-        let mut known: Option<Type> = None;
-        for (name, indexes) in &variable.path {
-            let mut next = match (known, &variable.local) {
-                (Some(owner), _) => member(&owner.name, name).filter(|_| owner.depth == 0)?,
-                (None, Some(local)) => local.clone(),
-                (None, None) => {
-                    let bases = self.lines.get(&caller?).into_iter().flatten();
-                    caller
-                        .iter()
-                        .chain(bases)
-                        .find_map(|id| member(&self.contract(*id).name, name))?
-                }
-            };
-            next.depth = next.depth.checked_sub(*indexes)?;
-            known = Some(next);
-        }
-        known
     }
 
     /// Returns the functions that the dispatcher can select, one for each name and number of parameters.
@@ -402,16 +319,5 @@ impl<'a> Names<'a> {
             ..Target::default()
         };
         units.into_iter().map(target).collect()
-    }
-
-    /// Returns the functions that are bound to operators.
-    pub(super) fn operators(&self) -> Vec<usize> {
-        let names = self
-            .files
-            .iter()
-            .flat_map(|file| &file.source.flow().operators);
-        let declared = names.flat_map(|name| self.named(name));
-        let free = declared.filter(|declared| declared.owner.is_none());
-        free.map(|declared| declared.unit).collect()
     }
 }

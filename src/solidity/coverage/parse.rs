@@ -4,7 +4,9 @@ mod assembly;
 mod statements;
 mod types;
 
-use super::flow::{Call, Contract, Flow, Function, Kind, Node, RETURN, Type, Visibility};
+use super::flow::{
+    Attachment, Call, Contract, Flow, Function, Kind, Node, RETURN, Type, Visibility, member_path,
+};
 use crate::syntax::{Declaration, Syntax, Tokens};
 use std::{collections::HashMap, mem, ops::Deref};
 
@@ -26,8 +28,6 @@ struct Parser<'a> {
     contract: Option<usize>,
     /// The variables of the current function; without a type if two have one name.
     locals: HashMap<&'a str, Option<Type>>,
-    /// The original of each name that an import has given.
-    aliases: HashMap<&'a str, &'a str>,
     assembly: assembly::Assembly<'a>,
     depth: usize,
 }
@@ -63,11 +63,13 @@ fn is_name(token: &str) -> bool {
     token.starts_with(|first: char| first.is_ascii_alphabetic() || matches!(first, '_' | '$'))
 }
 
-impl<'a> Parser<'a> {
-    /// Returns a name as its declaration has it.
-    fn original(&self, at: usize) -> &'a str {
-        let word = self.word(at);
-        self.aliases.get(word).copied().unwrap_or(word)
+impl Parser<'_> {
+    fn joined(&self, tokens: Tokens) -> String {
+        tokens.map(|at| self.word(at)).collect()
+    }
+
+    fn contract_name(&self) -> Option<&str> {
+        Some(&self.flow.contracts[self.contract?].name)
     }
 
     /// Returns the text of a string without escapes, if the tokens are just that.
@@ -124,8 +126,8 @@ impl<'a> Parser<'a> {
     fn declare(&mut self, tokens: Tokens) {
         for declaration in self.declarations(tokens) {
             match declaration {
-                Declaration::Import(tokens) => self.import(tokens),
-                Declaration::Using(tokens) => self.operators(tokens),
+                Declaration::Import(_) => {}
+                Declaration::Using(tokens) => self.attachments(tokens),
                 Declaration::Struct(header) => self.fields(header),
                 Declaration::Contract(header, keyword) => self.contract(header, keyword),
                 Declaration::Function(header) => self.function(header),
@@ -134,18 +136,24 @@ impl<'a> Parser<'a> {
         }
     }
 
-    fn import(&mut self, tokens: Tokens) {
-        let list = self.inside(self.find(tokens, &["{"]));
-        for item in self.items(list).into_iter().filter(|item| item.len() == 3) {
-            let (alias, original) = (self.word(item.end - 1), self.word(item.start));
-            self.aliases.insert(alias, original);
+    fn attachments(&mut self, tokens: Tokens) {
+        let start = tokens.start + 1;
+        let is_global = self.word(tokens.end - 1) == "global";
+        let is_library = self.word(start) != "{";
+        let list = if is_library {
+            start..self.find(tokens, &["for"])
+        } else {
+            self.inside(start)
+        };
+        for item in self.items(list) {
+            let end = self.find(item.clone(), &["as"]);
+            self.flow.attachments.push(Attachment {
+                path: self.joined(item.start..end),
+                is_library,
+                is_operator: end < item.end,
+                is_global,
+            });
         }
-    }
-
-    fn operators(&mut self, tokens: Tokens) {
-        let bound = tokens.filter(|at| self.word(at + 1) == "as");
-        let names: Vec<_> = bound.map(|at| self.word(at).to_owned()).collect();
-        self.flow.operators.extend(names);
     }
 
     fn contract(&mut self, header: Tokens, keyword: usize) {
@@ -175,13 +183,10 @@ impl<'a> Parser<'a> {
         }
         let name = self.word(header.end - 1).to_owned();
         let is_constant = self.find(header.clone(), &["constant"]) < header.end;
-        if is_constant && let Some(text) = self.text(&(value.start..value.end.saturating_sub(1))) {
-            self.flow.texts.push((name.clone(), text));
-        }
         let Some(contract) = self.contract else {
             return;
         };
-        let key = (self.flow.contracts[contract].name.clone(), name.clone());
+        let key = member_path(self.contract_name(), None, &name);
         self.flow.members.insert(key, self.outline(header.clone()));
         if self.find(header.clone(), &["public"]) < header.end {
             self.flow.contracts[contract].getters.push(name);
@@ -242,15 +247,15 @@ impl<'a> Parser<'a> {
         };
         let names: Vec<_> = self.outer(header).filter(is_invoked).collect();
         for &at in &names {
-            let is_qualified = self.word(at - 1) == ".";
+            let start = self.start_of_path(at + 1).unwrap_or(at);
             let has_list = self.word(at + 1) == "(";
-            let start = if is_qualified { at - 2 } else { at };
             let end = if has_list { self.skip(at + 1) } else { at + 1 };
             let node = self.add(Kind::Invocation, &(start..end), Some(function));
             let arguments = at + 2..end - 1;
             let call = Call {
                 name: self.word(at).to_owned(),
-                qualifier: is_qualified.then(|| self.original(start).to_owned()),
+                at: self.bytes(&(at..at + 1)).start,
+                qualifier: (start < at).then(|| self.joined(start..at - 1)),
                 arguments: Some(self.items(arguments.clone()).len()),
                 receiver: None,
                 first: None,

@@ -5,7 +5,7 @@ use super::{
     flow::{AGAIN, Kind, RETURN, Reason, Visibility},
     names::Names,
 };
-use crate::{Compiled, abi::Item};
+use crate::{Compiled, abi::Item, types::NamedTypes};
 use std::collections::{HashMap, HashSet, VecDeque};
 
 /// The limit on the calls between a statement and a function whose instructions show that it ran.
@@ -48,6 +48,8 @@ pub(super) struct Target {
     pub(super) is_certain: bool,
     /// Whether the function is only used as a value.
     pub(super) is_value: bool,
+    /// The offset of the called name in its file, if the text names a function or a modifier.
+    pub(super) name_at: Option<usize>,
 }
 
 #[derive(Debug, Default)]
@@ -78,19 +80,26 @@ pub(super) struct Program {
 
 impl Program {
     /// Creates the program of a contract, by its name and the index of its file.
-    pub(super) fn new(files: &[File], name: &str, own: Option<usize>) -> Self {
+    pub(super) fn new<'a>(
+        files: &'a [File],
+        types: NamedTypes<'a>,
+        name: &str,
+        own: Option<usize>,
+    ) -> Self {
         let mut program = Self::default();
         let mut count = 0;
         for file in files {
             program.offsets.push(count);
             count += file.source.flow().nodes.len();
         }
-        let names = Names::new(files, &program.offsets, name, own);
+        let names = Names::new(files, types, &program.offsets, name, own);
         program.is_whole = names.is_whole;
         for (number, file) in files.iter().enumerate() {
             program.add_file(file, number, &names);
         }
-        program.add_reasons(files);
+        for (step, reason) in names.reasons() {
+            program.add_reason(step, reason);
+        }
         program.has_endings = program.steps.iter().any(|step| step.kind == Kind::Ending);
         program.stores_functions = files.iter().any(|file| file.source.flow().stores_functions);
         let operators = names.operators();
@@ -98,7 +107,7 @@ impl Program {
         let values = values
             .filter(|target| target.is_value)
             .flat_map(|target| &target.units);
-        program.unnamed = values.chain(&operators).copied().collect();
+        program.unnamed = values.chain(operators).copied().collect();
         let optional = |units: &[usize]| Target {
             units: units.to_vec(),
             is_value: true,
@@ -109,12 +118,12 @@ impl Program {
             if names.is_library && function.visibility != Visibility::Internal {
                 public.extend(&target.units);
             }
-            let entry = program.add_entry(vec![target, optional(&operators)]);
+            let entry = program.add_entry(vec![target, optional(operators)]);
             let overloads = program.entries.entry(function.name.clone()).or_default();
             overloads.insert(function.parameters.len(), entry);
         }
         let mut created = names.created();
-        created.push(optional(&operators));
+        created.push(optional(operators));
         program.creation = program.add_entry(created);
         let any = Target {
             is_value: false,
@@ -174,37 +183,16 @@ impl Program {
         }
     }
 
-    fn add_reasons(&mut self, files: &[File]) {
-        let nodes = files.iter().flat_map(|file| &file.source.flow().nodes);
-        let reasons = nodes
-            .enumerate()
-            .filter_map(|(step, node)| Some((step, node.reason.as_ref()?)));
-        // Two constants can have one name.
-        let mut texts = HashMap::<&str, Option<&String>>::new();
-        for (name, text) in files.iter().flat_map(|file| &file.source.flow().texts) {
-            texts
-                .entry(name)
-                .or_insert(Some(text))
-                .take_if(|known| *known != text);
-        }
-        for (step, reason) in reasons {
-            let reason = match reason {
-                Reason::Constant(name) => match texts.get(name.as_str()) {
-                    Some(Some(text)) => Reason::Text((*text).clone()),
-                    _ => continue,
-                },
-                other => other.clone(),
-            };
-            let known = self.reasons.get(&reason).copied();
-            let unit = known.unwrap_or_else(|| self.add_entry(Vec::new()));
-            self.steps[unit].next.clear();
-            self.reasons.insert(reason, unit);
-            self.steps[step].has_reason = true;
-            self.steps[step].calls.push(Target {
-                units: vec![unit],
-                ..Target::default()
-            });
-        }
+    fn add_reason(&mut self, step: usize, reason: Reason) {
+        let known = self.reasons.get(&reason).copied();
+        let unit = known.unwrap_or_else(|| self.add_entry(Vec::new()));
+        self.steps[unit].next.clear();
+        self.reasons.insert(reason, unit);
+        self.steps[step].has_reason = true;
+        self.steps[step].calls.push(Target {
+            units: vec![unit],
+            ..Target::default()
+        });
     }
 
     fn add_entry(&mut self, calls: Vec<Target>) -> usize {

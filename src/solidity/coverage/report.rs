@@ -2,12 +2,15 @@
 
 use super::{
     Counts, File,
-    flow::{Flow, Function, Kind},
+    flow::{Flow, Function, Kind, last_name},
 };
-use crate::{Gap, printable};
+use crate::{Gap, Scope, printable};
 use alloy::primitives::B256;
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::{
+    collections::{BTreeMap, BTreeSet, HashMap},
+    ops::Range,
+};
 
 /// The coverage of a project.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,7 +25,7 @@ pub struct CoverageReport {
     pub gaps: Vec<Gap>,
 }
 
-/// The coverage of a source. What is undecided is in none of its lists.
+/// The coverage of a source.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct FileCoverage {
@@ -44,13 +47,42 @@ pub struct FileCoverage {
     pub undecided_branches: usize,
 }
 
+/// How often something has run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Count {
+    /// Zero if it was missed, or is undecided.
+    pub hits: u64,
+    /// Whether it may have run, but has no instruction that shows it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub undecided: bool,
+}
+
+impl Count {
+    fn new(hits: Option<u64>) -> Self {
+        Self {
+            hits: hits.unwrap_or(0),
+            undecided: hits.is_none(),
+        }
+    }
+
+    /// Returns the count of a line on which both begin.
+    fn joined(self, other: Self) -> Self {
+        let hits = self.hits.max(other.hits);
+        Self {
+            hits,
+            undecided: hits == 0 && (self.undecided || other.undecided),
+        }
+    }
+}
+
 /// A line of a source.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LineCoverage {
     /// Its number, from 1.
     pub line: usize,
     /// The highest count of what begins on it.
-    pub hits: u64,
+    #[serde(flatten)]
+    pub count: Count,
 }
 
 /// A function or a modifier.
@@ -61,7 +93,8 @@ pub struct FunctionCoverage {
     /// The line on which it begins.
     pub line: usize,
     /// How often it began.
-    pub hits: u64,
+    #[serde(flatten)]
+    pub count: Count,
 }
 
 /// A side of a fork.
@@ -74,7 +107,8 @@ pub struct BranchCoverage {
     /// 0 for a condition that holds, or a `try` that succeeds; 1 for the opposite; more for later `catch` clauses and cases.
     pub branch: usize,
     /// How often it was taken.
-    pub hits: u64,
+    #[serde(flatten)]
+    pub count: Count,
 }
 
 /// A statement, with those in it.
@@ -87,7 +121,8 @@ pub struct StatementCoverage {
     /// The line on which it begins.
     pub line: usize,
     /// How often it began.
-    pub hits: u64,
+    #[serde(flatten)]
+    pub count: Count,
 }
 
 impl CoverageReport {
@@ -115,10 +150,11 @@ pub(super) struct Counted<'a> {
     breaks: Vec<usize>,
     /// Whether code of it may have run that was not measured.
     is_blurred: bool,
+    skips_undecided: bool,
 }
 
 impl<'a> Counted<'a> {
-    pub(super) fn new(file: &'a File, counts: Option<&'a Counts>) -> Self {
+    pub(super) fn new(file: &'a File, counts: Option<&'a Counts>, scope: &Scope) -> Self {
         let breaks = file.source.text.match_indices('\n');
         Self {
             file,
@@ -126,14 +162,20 @@ impl<'a> Counted<'a> {
             counts,
             breaks: breaks.map(|(at, _)| at).collect(),
             is_blurred: false,
+            skips_undecided: scope.skips_undecided,
         }
     }
 
-    /// Leaves out what has no count, and returns the number of those lines.
+    /// Returns the number of its lines in a report.
+    pub(super) fn lines(&self) -> usize {
+        self.coverage().lines.len()
+    }
+
+    /// Makes undecided what has no count, and returns the number of lines that a report loses.
     pub(super) fn blur(&mut self) -> usize {
-        let before = self.coverage().lines.len();
+        let before = self.lines();
         self.is_blurred = true;
-        before - self.coverage().lines.len()
+        before - self.lines()
     }
 
     /// Returns how often a node ran, unless that is undecided.
@@ -151,49 +193,56 @@ impl<'a> Counted<'a> {
     }
 
     fn coverage(&self) -> FileCoverage {
-        let mut coverage = FileCoverage {
-            path: printable(&self.file.path),
-            hash: self.file.hash,
-            ..FileCoverage::default()
-        };
-        let (mut lines, mut undecided) = (BTreeMap::<usize, u64>::new(), BTreeSet::new());
+        let mut lines = BTreeMap::<usize, Count>::new();
+        let mut statements = Vec::new();
         for (index, node) in self.flow.nodes.iter().enumerate() {
             let is_statement = node.kind.is_statement();
             if !is_statement && !matches!(node.kind, Kind::Function | Kind::Modifier) {
                 continue;
             }
             let line = self.line(index);
-            let Some(hits) = self.hits(index) else {
-                undecided.insert(line);
-                coverage.undecided_statements += usize::from(is_statement);
-                continue;
-            };
-            let most = lines.entry(line).or_default();
-            *most = hits.max(*most);
+            let count = Count::new(self.hits(index));
+            let joined = lines.entry(line).or_insert(count);
+            *joined = joined.joined(count);
             if is_statement {
-                let (start, end) = (node.bytes.start, node.bytes.end);
-                coverage.statements.push(StatementCoverage {
+                let Range { start, end } = node.bytes;
+                statements.push(StatementCoverage {
                     start,
                     end,
                     line,
-                    hits,
+                    count,
                 });
             }
         }
-        lines.retain(|line, hits| *hits > 0 || !undecided.contains(line));
-        coverage.functions = self.functions();
-        coverage
-            .functions
-            .retain(|function| lines.contains_key(&function.line));
-        self.branches(&lines, &mut coverage);
-        coverage.lines = (lines
-            .into_iter()
-            .map(|(line, hits)| LineCoverage { line, hits }))
-        .collect();
+
+        // lcov has no function and no branch without its line.
+        let count_of = |node: usize, line: usize| {
+            let is_decided = lines.get(&line).is_some_and(|count| !count.undecided);
+            Count::new(self.hits(node).filter(|_| is_decided))
+        };
+        let branches = self.branches(count_of);
+        let mut coverage = FileCoverage {
+            path: printable(&self.file.path),
+            hash: self.file.hash,
+            functions: self.functions(count_of),
+            lines: (lines.iter())
+                .map(|(&line, &count)| LineCoverage { line, count })
+                .collect(),
+            undecided_statements: statements.iter().filter(|it| it.count.undecided).count(),
+            undecided_branches: branches.iter().filter(|it| it.count.undecided).count(),
+            branches,
+            statements,
+        };
+        if self.skips_undecided {
+            coverage.lines.retain(|it| !it.count.undecided);
+            coverage.functions.retain(|it| !it.count.undecided);
+            coverage.branches.retain(|it| !it.count.undecided);
+            coverage.statements.retain(|it| !it.count.undecided);
+        }
         coverage
     }
 
-    fn functions(&self) -> Vec<FunctionCoverage> {
+    fn functions(&self, count_of: impl Fn(usize, usize) -> Count) -> Vec<FunctionCoverage> {
         let plain = |function: &Function| match self.flow.nodes[function.unit].contract {
             Some(contract) => format!("{}.{}", self.flow.contracts[contract].name, function.name),
             None => function.name.clone(),
@@ -207,26 +256,28 @@ impl<'a> Counted<'a> {
             let mut name = plain(function);
             if overloads[&name] > 1 {
                 // A comma would end the name in lcov's format.
-                name = format!(
-                    "{name}({})",
-                    function.parameters.join(";").replace(',', ";")
-                );
+                let types = function.parameters.iter();
+                let types: Vec<String> = types
+                    .map(|parts| parts.iter().map(|part| last_name(part)).collect())
+                    .collect();
+                name = format!("{name}({})", types.join(";").replace(',', ";"));
             }
             // Structs of two contracts can have the same name.
             if !names.insert(name.clone()) {
                 name = format!("{name}#{number}");
             }
             let line = self.line(function.unit);
-            functions.extend((self.hits(function.unit)).map(|hits| FunctionCoverage {
+            functions.push(FunctionCoverage {
                 name: printable(&name),
                 line,
-                hits,
-            }));
+                count: count_of(function.unit, line),
+            });
         }
         functions
     }
 
-    fn branches(&self, lines: &BTreeMap<usize, u64>, coverage: &mut FileCoverage) {
+    fn branches(&self, count_of: impl Fn(usize, usize) -> Count) -> Vec<BranchCoverage> {
+        let mut branches = Vec::new();
         let nodes = &self.flow.nodes;
         let mut forks: Vec<_> = self.flow.forks.iter().collect();
         forks.sort();
@@ -240,18 +291,19 @@ impl<'a> Counted<'a> {
             let Some(line) = around.find(has_line).map(|node| self.line(node)) else {
                 continue;
             };
-            for (branch, side) in sides.iter().enumerate() {
-                match self.hits(*side).filter(|_| lines.contains_key(&line)) {
-                    Some(hits) => coverage.branches.push(BranchCoverage {
+            branches.extend(
+                sides
+                    .iter()
+                    .enumerate()
+                    .map(|(branch, side)| BranchCoverage {
                         line,
                         block,
                         branch,
-                        hits,
+                        count: count_of(*side, line),
                     }),
-                    None => coverage.undecided_branches += 1,
-                }
-            }
+            );
         }
-        coverage.branches.sort_by_key(|branch| branch.line);
+        branches.sort_by_key(|branch| branch.line);
+        branches
     }
 }

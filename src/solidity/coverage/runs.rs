@@ -1,7 +1,8 @@
 //! Tells a call tree which statements each single call of a function has run.
 
 use super::{
-    failure::span_of, flow::Kind, judge, marked, marks::Build, program::Program, walk::EndedPass,
+    failure::span_of, flow::Kind, flow::last_name, judge, marked, marks::Build, program::Program,
+    walk::EndedPass,
 };
 use crate::{Compiled, code_map::Span};
 use praline_chain::evm::trace::paths::{Frame, Position};
@@ -115,7 +116,14 @@ pub(crate) fn is_plain(contract: &Compiled, is_creation: bool) -> bool {
 /// Returns whether `using` binds a function to an operator.
 pub(crate) fn is_operator(contract: &Compiled, name: &str) -> bool {
     let mut sources = contract.derived().sources();
-    sources.any(|source| source.flow().operators.iter().any(|bound| bound == name))
+    sources.any(|source| {
+        let mut operators = source
+            .flow()
+            .attachments
+            .iter()
+            .filter(|bound| bound.is_operator);
+        operators.any(|bound| source.original(last_name(&bound.path)) == name)
+    })
 }
 
 /// Returns the bytes of the innermost statement around a span.

@@ -94,7 +94,9 @@ impl<'a> Program<'a> {
     pub(crate) fn is_base_constructor(&self, span: &Span<'_>) -> bool {
         self.is_creation
             && span.function.name == CONSTRUCTOR
-            && span.contract() != self.contract.map(|contract| &*contract.name)
+            && self
+                .contract
+                .is_none_or(|contract| !contract.derived().declares(span))
     }
 
     /// Returns whether the sources confirm that a call enters the function with this span.
@@ -108,7 +110,7 @@ impl<'a> Program<'a> {
             let is_direct = matches!(self.map.instructions(&(0..=call.from)), [.., push, _] if push.pushed.is_some());
             let Some(caller) = call.supplier.filter(|_| !is_direct).or(call.caller) else {
                 // The ABI of a library lacks the functions that change the state.
-                return matches!(&callee.function.owner, Owner::Library(owner) if *owner == contract.name);
+                return matches!(callee.function.owner, Owner::Library(_)) && contract.derived().declares(callee);
             };
             // No source names the function behind an operator, so only unmerged code confirms it.
             if callee.function.owner == Owner::File
@@ -123,7 +125,7 @@ impl<'a> Program<'a> {
             }
             if is_direct && !self.map.is_from_ir {
                 let expression = self.map.span(call.from).filter(|span| !span.is_whole());
-                return expression.is_some_and(|span| tokens(span.text()).any(|(_, word)| word == name));
+                return expression.is_some_and(|span| span.has_name(name));
             }
             let reach = self.reach(caller);
             let others = reach.iter().filter(|other| **other != name);

@@ -28,31 +28,36 @@ pub(super) struct Builder<'n, 'a> {
 
 impl Layout {
     /// `own` declares the contract, and `compiled` is the compiler's layout or `null`.
-    pub(crate) fn new(
-        name: &str,
-        own: Option<&Source>,
-        sources: Vec<&Source>,
+    pub(crate) fn new<'a>(
+        name: &'a str,
+        own: Option<&'a Source>,
+        names: &NamedTypes<'a>,
         compiled: &Value,
     ) -> Self {
-        let names = NamedTypes::new(sources);
-        let declared = Vec::deserialize(&compiled["storage"]).ok();
+        let mut declared = Vec::<Variable>::deserialize(&compiled["storage"]).ok();
         let layout = Self {
             types: <_>::deserialize(&compiled["types"]).unwrap_or_default(),
             is_derived: declared.is_none(),
             is_complete: true,
             ..Self::default()
         };
-        let mut builder = Builder {
-            names: &names,
-            layout,
-        };
-        builder.describe_compiled_types();
+        let mut builder = Builder { names, layout };
+        let has_namesakes = builder.describe_compiled_types();
         let contract = own.map(|source| NameScope {
             source,
             contract: Some(name),
         });
-        let lineage = contract.and_then(|contract| names.lineage(contract, 0));
-        let declared = declared.or_else(|| builder.variables(lineage.as_deref()?));
+        let lineage = contract.and_then(|contract| names.lineage(contract));
+        // Only the sources tell which of two types with one name a variable has.
+        if (declared.is_none() || has_namesakes)
+            && let Some(derived) = lineage
+                .as_deref()
+                .and_then(|lineage| builder.variables(lineage))
+        {
+            let place = |variable: &Variable| (variable.slot, variable.offset);
+            let agrees = |own: &Vec<Variable>| own.iter().map(place).eq(derived.iter().map(place));
+            declared = declared.filter(|own| !agrees(own)).or(Some(derived));
+        }
         builder.layout.is_complete &= declared.is_some();
         builder.layout.storage = declared.unwrap_or_default();
         builder.add_namespaces(lineage.as_deref());
@@ -68,13 +73,16 @@ impl Layout {
 }
 
 impl<'a> Builder<'_, 'a> {
-    /// Adds what the compiler omits about enums and user-defined value types.
-    fn describe_compiled_types(&mut self) {
+    /// Adds what the compiler omits about enums and user-defined value types. Returns whether the
+    /// name of any has several such declarations.
+    fn describe_compiled_types(&mut self) -> bool {
+        let mut has_namesakes = false;
         for kind in self.layout.types.values_mut() {
             let mut path = kind.label.trim_start_matches("enum ").rsplit('.');
             let (name, owner) = (path.next().unwrap_or_default(), path.next());
             let mut found = self.names.named(name).filter(|(scope, definition)| {
-                scope.contract == owner && !matches!(definition, Definition::Alias(..))
+                scope.contract == owner
+                    && matches!(definition, Definition::Enum(_) | Definition::Elementary(_))
             });
             match (found.next(), found.next()) {
                 (Some((_, Definition::Enum(members))), None) => {
@@ -83,9 +91,10 @@ impl<'a> Builder<'_, 'a> {
                 (Some((_, Definition::Elementary(word))), None) => {
                     kind.underlying = elementary(word).map(|param| param.ty);
                 }
-                _ => {}
+                (_, second) => has_namesakes |= second.is_some(),
             }
         }
+        has_namesakes
     }
 
     fn add_constants(&mut self) {

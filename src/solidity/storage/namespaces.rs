@@ -6,7 +6,6 @@ use super::{
     derive::Builder,
 };
 use crate::{
-    outline::Owner,
     syntax::tokens,
     types::{Definition, NameScope, NamedTypes},
 };
@@ -38,7 +37,8 @@ impl<'a> Builder<'_, 'a> {
                 if let Some((scope, Definition::Struct(fields))) = declared
                     && lineage.is_none_or(|lineage| lineage.contains(scope) || is_shared(*scope))
                 {
-                    self.add_namespace(name, namespace_id(comments), *scope, fields);
+                    let used = slot_in_code(names, name, *scope, lineage);
+                    self.add_namespace(name, namespace_id(comments), used, *scope, fields);
                 }
             }
         }
@@ -48,10 +48,10 @@ impl<'a> Builder<'_, 'a> {
         &mut self,
         name: &str,
         id: Option<&str>,
+        used: Option<U256>,
         scope: NameScope<'a>,
         fields: &[Vec<&'a str>],
     ) {
-        let used = slot_in_code(self.names, name, scope);
         // A struct at a small slot is another view of the declared variables.
         let is_apart = |slot: &U256| slot.bit_len() > 64 || self.layout.storage.is_empty();
         let Some(annotated) = id.map(namespace_slot).or(used.filter(is_apart)) else {
@@ -103,7 +103,12 @@ fn is_shared(scope: NameScope<'_>) -> bool {
 }
 
 /// Returns the slot to which a file points a struct, if all its assignments agree on one.
-fn slot_in_code<'a>(names: &NamedTypes<'a>, name: &str, scope: NameScope<'a>) -> Option<U256> {
+fn slot_in_code<'a>(
+    names: &NamedTypes<'a>,
+    name: &str,
+    scope: NameScope<'a>,
+    lineage: Option<&[NameScope<'a>]>,
+) -> Option<U256> {
     let (source, mut slots) = (scope.source, Vec::new());
     for function in source
         .functions
@@ -113,13 +118,7 @@ fn slot_in_code<'a>(names: &NamedTypes<'a>, name: &str, scope: NameScope<'a>) ->
         let words: Vec<_> = tokens(&source.text[function.range.clone()])
             .map(|it| it.1)
             .collect();
-        let owner = source
-            .contracts
-            .iter()
-            .rfind(|(_, at)| *at < function.range.start);
-        let contract = owner
-            .filter(|_| function.owner != Owner::File)
-            .map(|(name, _)| &**name);
+        let contract = source.contract_of(function);
         let pointers = words
             .windows(3)
             .filter(|three| three[..2] == [name, "storage"]);
@@ -129,7 +128,10 @@ fn slot_in_code<'a>(names: &NamedTypes<'a>, name: &str, scope: NameScope<'a>) ->
             let local = after(&words, &[value.first()?, "="], ";").filter(|_| value.len() == 1);
             let scope = NameScope { source, contract };
             match local.unwrap_or(value) {
-                [getter, "(", ")"] => evaluate(names, &returned_by(names, getter)?, scope),
+                [getter, "(", ")"] => {
+                    let (value, scope) = returned_by(names, getter, scope, lineage)?;
+                    evaluate(names, &value, scope)
+                }
                 value => evaluate(names, value, scope),
             }
         }));
@@ -146,17 +148,35 @@ fn after<'w, 'a>(words: &'w [&'a str], start: &[&str], end: &str) -> Option<&'w 
     words[at + start.len()..].split(|word| *word == end).next()
 }
 
-/// Returns the only expression of a function that nothing overrides.
-fn returned_by<'a>(names: &NamedTypes<'a>, name: &str) -> Option<Vec<&'a str>> {
-    let mut bodies = names.sources().flat_map(|source| {
-        let named = source
-            .functions
-            .iter()
-            .filter(|function| function.name == name);
-        named.map(|function| source.body_tokens(function))
+/// Returns the only expression of a function that nothing overrides, with the scope of its names.
+fn returned_by<'a>(
+    names: &NamedTypes<'a>,
+    name: &'a str,
+    user: NameScope<'a>,
+    lineage: Option<&[NameScope<'a>]>,
+) -> Option<(Vec<&'a str>, NameScope<'a>)> {
+    let free = names.globals(name, Some(user.source));
+    let is_visible = |scope: &NameScope<'a>| match scope.contract {
+        None => free.iter().any(|(_, (own, _))| own == scope),
+        Some(_) if is_shared(user) => *scope == user,
+        Some(_) => lineage.is_none_or(|lineage| lineage.contains(scope)),
+    };
+    let named = names.sources().flat_map(|source| {
+        let functions = source.functions.iter();
+        functions
+            .filter(|function| function.name == name)
+            .map(move |function| {
+                let contract = source.contract_of(function);
+                (function, NameScope { source, contract })
+            })
     });
-    match &bodies.next().filter(|_| bodies.next().is_none())?[..] {
-        [(_, "return"), value @ .., (_, ";"), _] => Some(value.iter().map(|it| it.1).collect()),
+    let mut visible = named.filter(|(_, scope)| is_visible(scope));
+
+    let (function, scope) = visible.next().filter(|_| visible.next().is_none())?;
+    match &scope.source.body_tokens(function)[..] {
+        [(_, "return"), value @ .., (_, ";"), _] => {
+            Some((value.iter().map(|it| it.1).collect(), scope))
+        }
         _ => None,
     }
 }

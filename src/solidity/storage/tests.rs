@@ -1,7 +1,7 @@
 //! Names the slots of layouts that are derived from sources.
 
 use super::{Layout, Place, Preimages};
-use crate::{outline::Source, testing::with_contracts};
+use crate::{outline::Source, testing::with_contracts, types::NamedTypes};
 use alloy::primitives::{U256, keccak256};
 use serde_json::Value;
 
@@ -27,7 +27,12 @@ fn hash(preimages: &mut Preimages, words: &[u64]) -> U256 {
 
 fn names_at(slot: U256, preimages: &Preimages) -> Vec<String> {
     let source = Source::new("Club.sol", TEXT.to_owned());
-    let layout = Layout::new("Club", Some(&source), vec![&source], &Value::Null);
+    let layout = Layout::new(
+        "Club",
+        Some(&source),
+        &NamedTypes::new(vec![&source], &[]),
+        &Value::Null,
+    );
     with_contracts(&[], |_, _, _, names| {
         let places = Place::all_at(slot, [&layout], preimages);
         places.iter().map(|place| names.place_name(place)).collect()

@@ -1,6 +1,7 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
+use crate::Bundle;
 use alloy::primitives::U256;
 
 const TEXT: &str = r#"contract C {
@@ -43,7 +44,11 @@ const TEXT: &str = r#"contract C {
 
 /// Returns the lines of a stack whose last spans were these texts, the outermost first.
 fn lines(last_spans: &[&str], cause: &Cause) -> Vec<usize> {
-    let source = &Source::new("C.sol", TEXT.to_owned());
+    let mut bundle = Bundle::default();
+    bundle.add_source("C.sol".to_owned(), Some(0), TEXT.to_owned());
+    bundle.record.name = "C".to_owned();
+    let contract = Compiled::from(bundle);
+    let source = &**contract.derived().sources().next().unwrap();
     let span = |text: &&str| {
         let start = TEXT.find(text).unwrap();
         let bytes = start..start + text.len();
@@ -55,7 +60,7 @@ fn lines(last_spans: &[&str], cause: &Cause) -> Vec<usize> {
         }
     };
     let mut stack = last_spans.iter().map(span).collect();
-    Review(vec![source]).correct(&mut stack, Some(cause), None);
+    Review(&contract).correct(&mut stack, Some(cause), None);
     let lines = stack.iter().map(|span| source.line(span.bytes.start));
     lines.collect()
 }

@@ -1,52 +1,33 @@
 //! Reads the errors that sources declare.
 
-use super::{NameScope, NamedTypes};
-use crate::syntax::{Declaration, Syntax, Tokens};
+use super::{Definition, Meaning, NamedTypes};
 use alloy_json_abi::{Error, Param};
 
 impl<'a> NamedTypes<'a> {
     /// Returns the errors of all files and contracts whose parameters have known types.
     pub(crate) fn errors(&self) -> Vec<Error> {
-        let mut errors = Vec::new();
-        for source in self.sources() {
-            let syntax = Syntax::new(&source.text);
-            let mut bodies = vec![(None, syntax.all())];
-            for declaration in syntax.declarations(syntax.all()) {
-                if let Declaration::Contract(header, keyword) = declaration {
-                    bodies.push((Some(syntax.word(keyword + 1)), syntax.inside(header.end)));
-                }
-            }
-
-            for (contract, body) in bodies {
-                let scope = NameScope { source, contract };
-                for at in syntax.outer(body) {
-                    if syntax.word(at) == "error" && syntax.word(at + 2) == "(" {
-                        errors.extend(self.error(&syntax, at, scope));
-                    }
-                }
-            }
-        }
-        errors
+        self.all()
+            .filter_map(|meaning| self.error(meaning))
+            .collect()
     }
 
-    fn error(&self, syntax: &Syntax<'a>, keyword: usize, scope: NameScope<'a>) -> Option<Error> {
-        let parameter = |tokens: Tokens| {
-            let words: Vec<_> = tokens.map(|at| syntax.word(at)).collect();
-            self.resolve(&words, scope).or_else(|| {
+    /// Returns the error that a declaration is, if its parameters have known types.
+    pub(crate) fn error(&self, (name, (scope, definition)): Meaning<'_, 'a>) -> Option<Error> {
+        let Definition::Error(parameters) = definition else {
+            return None;
+        };
+        let parameter = |words: &Vec<&'a str>| {
+            self.resolve(words, *scope).or_else(|| {
                 let (name, kind) = words.split_last()?;
                 Some(Param {
                     name: (*name).to_owned(),
-                    ..self.resolve(kind, scope)?
+                    ..self.resolve(kind, *scope)?
                 })
             })
         };
-        let parameters = syntax.items(syntax.inside(keyword + 2));
         Some(Error {
-            name: syntax.word(keyword + 1).to_owned(),
-            inputs: parameters
-                .into_iter()
-                .map(parameter)
-                .collect::<Option<_>>()?,
+            name: name.to_owned(),
+            inputs: parameters.iter().map(parameter).collect::<Option<_>>()?,
         })
     }
 }
@@ -64,7 +45,7 @@ mod tests {
             library Hooks { struct Key { uint a; IPool pool; } error Invalid(Key[] keys); }
             interface IPool { error Locked(); error Odd(Unknown value); function error(uint a); }";
         let source = Source::new("Pool.sol", text.to_owned());
-        let errors = NamedTypes::new(vec![&source]).errors();
+        let errors = NamedTypes::new(vec![&source], &[]).errors();
 
         let signatures: Vec<_> = errors.iter().map(Error::signature).collect();
         assert_eq!(

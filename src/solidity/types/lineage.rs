@@ -30,19 +30,25 @@ impl<'a> NamedTypes<'a> {
     }
 
     /// Returns a contract with its bases, the most derived first, unless a base is unknown.
-    pub(crate) fn lineage(
-        &self,
-        contract: NameScope<'a>,
-        depth: usize,
-    ) -> Option<Vec<NameScope<'a>>> {
+    pub(crate) fn lineage(&self, contract: NameScope<'a>) -> Option<Vec<NameScope<'a>>> {
         let key = (ptr::from_ref(contract.source), contract.contract);
         if let Some(known) = self.lineages.borrow().get(&key) {
             return known.clone();
         }
         self.lineages.borrow_mut().insert(key, None);
-        let bases = self
-            .clause(contract, "is", "layout")
-            .filter(|_| depth < DEPTH_MAX)?;
+
+        let depth = self.open_lineages.get();
+        self.open_lineages.set(depth + 1);
+        let lineage = (depth < DEPTH_MAX)
+            .then(|| self.linearized(contract))
+            .flatten();
+        self.open_lineages.set(depth);
+        self.lineages.borrow_mut().insert(key, lineage.clone());
+        lineage
+    }
+
+    fn linearized(&self, contract: NameScope<'a>) -> Option<Vec<NameScope<'a>>> {
+        let bases = self.clause(contract, "is", "layout")?;
         let mut lists = Vec::new();
         for path in bases
             .rsplit(|word| *word == ",")
@@ -56,13 +62,10 @@ impl<'a> NamedTypes<'a> {
                     ..contract
                 },
             )?;
-            lists.push(self.lineage(
-                NameScope {
-                    contract: Some(name),
-                    ..*file
-                },
-                depth + 1,
-            )?);
+            lists.push(self.lineage(NameScope {
+                contract: Some(name),
+                ..*file
+            })?);
         }
         lists.push(lists.iter().map(|list| list[0]).collect());
         // This is the merge of C3 linearization.
@@ -79,9 +82,6 @@ impl<'a> NamedTypes<'a> {
                 list.retain(|other| *other != next);
             }
         }
-        self.lineages
-            .borrow_mut()
-            .insert(key, Some(lineage.clone()));
         Some(lineage)
     }
 }

@@ -11,8 +11,11 @@ export const emptyScore = () => ({ all: 0, judged: 0, ran: 0, falselyCovered: 0,
 /** Returns the hits that a report has for a marker's statement or branch, or `undefined` if it is left out. */
 export function hitsOf(/** @type {any} */ report, /** @type {any} */ marker) {
   const file = report.files.find(({ path }) => path === marker.path || path === `node_modules/${marker.path}`);
-  if ('start' in marker) return file.statements.find(({ start }) => start === marker.start)?.hits;
-  return file.branches.find(({ block, branch }) => block === marker.block && branch === marker.branch)?.hits;
+  const item =
+    'start' in marker
+      ? file.statements.find(({ start }) => start === marker.start)
+      : file.branches.find(({ block, branch }) => block === marker.block && branch === marker.branch);
+  return item?.undecided ? undefined : item?.hits;
 }
 
 /** Adds a statement or a branch that ran `truth` times to a score. */

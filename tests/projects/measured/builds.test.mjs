@@ -46,7 +46,8 @@ test('each gap is named, hides its lines, and fails a gate that it could change'
   const node = await measuring(t, cwd);
   const unfit = await node.deploy('out/B.sol/B.json');
   await node.send(unfit, 'add(uint256)', 1);
-  assert.deepEqual([await node.gaps(), await node.hits('src/B.sol')], [[['unfitMap', 3]], {}]);
+  assert.deepEqual([await node.gaps(), await node.hits('src/B.sol')], [[['unfitMap', 0]], { 3: '?', 4: '?', 5: '?' }]);
+  await assert.rejects(node.command('coverage', '--min', '40', '--skip-undecided', '--exclude', 'A.sol'), { code: 1, stdout: /left out: 3 lines/ });
   assert.doesNotMatch(await node.trace(unfit, 'add(uint256)', 0), /\.sol:[45]/);
 
   const stranger = `0x${'77'.repeat(20)}`;

@@ -64,10 +64,10 @@ export async function measuring(t, cwd, flags = []) {
     trace: async (...call) => (await node.call('debug_stackTrace', request(...call))).text,
     command: (...args) => run(praline, [...args, '--url', node.url], cwd),
     rows: async () => (await node.call('debug_gasReport')).map((row) => `${row.source} ${row.contract}.${row.function} ${row.calls}`),
-    /** Returns the hits of a file's lines by number. */
+    /** Returns the hits of a file's lines by number, or `?` for an undecided line. */
     hits: async (path) => {
       const file = (await node.call('cluster_coverage')).files.find((own) => own.path === path);
-      return Object.fromEntries(file.lines.map(({ line, hits }) => [line, hits]));
+      return Object.fromEntries(file.lines.map(({ line, hits, undecided }) => [line, undecided ? '?' : hits]));
     },
     gaps: async () => (await node.call('cluster_coverage')).gaps.map(({ kind, lines }) => [kind, lines]),
   };

@@ -12,7 +12,7 @@ const { withNodes } = require('./nodes.cjs');
 const { warn } = require('./settings.cjs');
 
 /** @typedef {import('./nodes.cjs').Node} Node */
-/** @typedef {{hits: number}} Item */
+/** @typedef {{hits: number, undecided?: boolean}} Item */
 
 /** The flags of the task `test`, with their help. */
 const FLAGS = {
@@ -32,17 +32,20 @@ async function command(url, ...args) {
   return code === 0;
 }
 
-/** Adds the lists of several nodes. An item that one of them could not decide is left out, unless another has seen it run. */
+/**
+ * Adds the lists of several nodes. An item that one of them could not decide stays undecided, unless
+ * another has seen it run. A node with `--skip-undecided` lacks such an item, and then so does the sum.
+ */
 function sumOfItems(/** @type {Item[][]} */ lists) {
-  /** @type {Map<string, {item: Item, lists: number}>} */
-  const sums = new Map();
-  for (const { hits, ...place } of lists.flat()) {
-    const key = JSON.stringify(place);
-    const before = sums.get(key);
-    sums.set(key, { item: { ...place, hits: hits + (before?.item.hits ?? 0) }, lists: 1 + (before?.lists ?? 0) });
-  }
-  return [...sums.values()].filter((sum) => sum.item.hits > 0 || sum.lists === lists.length).map(({ item }) => item);
+  const placeOf = (/** @type {Item} */ item) => JSON.stringify({ ...item, hits: undefined, undecided: undefined });
+  return [...Map.groupBy(lists.flat(), placeOf).values()].flatMap((items) => {
+    const hits = items.reduce((sum, item) => sum + item.hits, 0);
+    const undecided = hits === 0 && items.some((item) => item.undecided);
+    return hits > 0 || items.length === lists.length ? [{ ...items[0], hits, undecided }] : [];
+  });
 }
+
+const decided = (/** @type {Item[]} */ items) => items.filter((item) => !item.undecided).length;
 
 /** Adds results of `cluster_coverage`. */
 function sumOfCoverage(/** @type {any[]} */ reports) {
@@ -53,8 +56,8 @@ function sumOfCoverage(/** @type {any[]} */ reports) {
       sumOfItems(parts.map((part) => part[kind])),
     );
     const [first] = parts;
-    const undecidedStatements = first.undecidedStatements + first.statements.length - statements.length;
-    const undecidedBranches = first.undecidedBranches + first.branches.length - branches.length;
+    const undecidedStatements = first.undecidedStatements + decided(first.statements) - decided(statements);
+    const undecidedBranches = first.undecidedBranches + decided(first.branches) - decided(branches);
     return { ...first, lines, functions, branches, statements, undecidedStatements, undecidedBranches };
   });
   const gaps = [...new Map(all('gaps').map((gap) => [gap.message, gap])).values()];

@@ -63,6 +63,7 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
         ("measure.coverage", "--coverage [FILE=lcov.info]", "Measure Solidity coverage. Praline writes an lcov report to FILE on exit, unless FILE is empty [default without a file: lcov.info]"),
         ("measure.coverage_include", "--coverage-include <KINDS>...", "Sources to measure in addition to your project's contracts: dependencies, tests, scripts"),
         ("measure.exclude", "--exclude <GLOB>...", "Sources that coverage and the gas report leave out, such as contracts/mocks"),
+        ("measure.skip_undecided", "--skip-undecided", "Leave undecided lines out of coverage, instead of counting them as not run"),
         ("measure.gas_report", "--gas-report [FILE=gas-report.json]", "Measure the gas of each function. Praline writes a JSON report to FILE on exit, unless FILE is empty [default without a file: gas-report.json]"),
     ]),
     ("Fork", Of::Nodes, &[

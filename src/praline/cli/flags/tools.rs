@@ -167,6 +167,9 @@ pub(in crate::cli) struct CoverageFlags {
     /// Sources to leave out, such as contracts/mocks [default: the node's `--exclude`]
     #[arg(long, value_name = "GLOB", value_delimiter = ',')]
     pub(in crate::cli) exclude: Vec<String>,
+    /// Leave undecided lines out, instead of counting them as not run [default: the node's `--skip-undecided`]
+    #[arg(long)]
+    pub(in crate::cli) skip_undecided: bool,
     /// Reset the counters after printing the report
     #[arg(long)]
     pub(in crate::cli) reset: bool,

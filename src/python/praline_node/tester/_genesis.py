@@ -15,7 +15,8 @@ from .._node import Node
 # eth-tester decides when to mine and holds the keys.
 OPTIONS = {"no_mining": True, "order": "fifo", "accounts": 0, "no_create2": True, "any_chain_id": True}
 # Other variables, such as PRALINE_FORK_URL, would make the chain differ from eth-tester's.
-VARIABLES = ("ARTIFACTS", "NO_ARTIFACTS", "COVERAGE", "COVERAGE_INCLUDE", "EXCLUDE", "GAS_REPORT", "LOG_FILE")
+MEASURES = ("COVERAGE", "COVERAGE_INCLUDE", "EXCLUDE", "SKIP_UNDECIDED", "GAS_REPORT")
+VARIABLES = ("ARTIFACTS", "NO_ARTIFACTS", *MEASURES, "LOG_FILE")
 IDLE_NODES_MAX = 4
 # The fields of a header whose names in JSON are not py-evm's in camel case.
 HEADER_NAMES = {

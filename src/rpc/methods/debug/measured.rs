@@ -31,6 +31,7 @@ struct CoverageOptions {
     /// The kinds of sources beside the project's own.
     include: Option<Vec<String>>,
     exclude: Option<Vec<String>>,
+    skip_undecided: Option<bool>,
     /// The path of the only file to report, with its text.
     source: Option<String>,
 }
@@ -38,13 +39,14 @@ struct CoverageOptions {
 impl Argument for CoverageOptions {
     fn read(json: Input<'_>) -> Result<Self, String> {
         let fields = Fields::parse(json)?;
-        fields.only(&["reset", "include", "exclude", "source"])?;
+        fields.only(&["reset", "include", "exclude", "skipUndecided", "source"])?;
         let include: Option<Vec<String>> = fields.get(&["include"])?;
         check_included(include.as_deref().unwrap_or_default())?;
         Ok(Self {
             reset: fields.flag("reset")?,
             include,
             exclude: fields.get(&["exclude"])?,
+            skip_undecided: fields.get(&["skipUndecided"])?,
             source: fields.get(&["source"])?,
         })
     }
@@ -130,11 +132,13 @@ async fn coverage_of(
         reset,
         include,
         exclude,
+        skip_undecided,
         source,
     } = options.unwrap_or_default();
-    let Some((sum, scope)) = sum::<Coverage>(call, reset, [include, exclude]).await? else {
+    let Some((sum, mut scope)) = sum::<Coverage>(call, reset, [include, exclude]).await? else {
         return Ok(None);
     };
+    scope.skips_undecided = skip_undecided.unwrap_or(scope.skips_undecided);
     let contracts = Arc::clone(&call.node.debugger.contracts);
     call.run(move || {
         let project = contracts.listed_project();

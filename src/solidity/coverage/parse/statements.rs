@@ -93,22 +93,21 @@ impl Parser<'_> {
         if let Some(text) = self.text(&given) {
             return Some(Reason::Text(text));
         }
-        if let Some((name, 0)) = self
-            .path(given.clone())
-            .and_then(|mut variable| variable.path.pop())
-        {
-            return Some(Reason::Constant(name));
+        if let Some(variable) = self.path(given.clone()) {
+            let is_constant = variable.local.is_none();
+            return is_constant.then(|| Reason::Constant(self.joined(given)));
         }
         let bracket = self.find(given.clone(), &["("]);
         // In a `require`, a function that returns a message looks like an error, whose name begins with a capital.
-        let name = self.original(bracket - 1);
+        let name = self.word(bracket - 1);
         let is_error =
             given.start == list || name.starts_with(|first: char| first.is_ascii_uppercase());
         let mut arguments = self.items(self.inside(bracket)).into_iter();
         (bracket < given.end && is_error).then(|| {
+            let path = self.joined(given.start..bracket);
             match arguments.find_map(|argument| self.text(&argument)) {
-                Some(text) => Reason::Labelled(name.to_owned(), text),
-                None => Reason::Named(name.to_owned()),
+                Some(text) => Reason::Labelled(path, text),
+                None => Reason::Named(path),
             }
         })
     }
@@ -290,12 +289,7 @@ impl Parser<'_> {
     /// Notes a name that is called, or that may be a function as a value.
     fn mention(&mut self, at: usize, node: usize, is_optional: bool) {
         let before = |count| at.checked_sub(count).map_or("", |at| self.word(at));
-        let qualifier = (before(1) == ".").then(|| self.original(at.saturating_sub(2)));
-        let name = if qualifier.is_some() {
-            self.word(at)
-        } else {
-            self.original(at)
-        };
+        let name = self.word(at);
         let arguments = match self.word(at + 1) {
             "(" if matches!(before(1), "emit" | "new" | "revert") => return,
             "(" if self.word(at + 2) == "{" => Some(self.items(self.inside(at + 2)).len()),
@@ -305,11 +299,14 @@ impl Parser<'_> {
             _ => return,
         };
         let first = arguments.and_then(|_| self.items(self.inside(at + 1)).into_iter().next());
+        let has_dot = before(1) == ".";
+        let start = has_dot.then(|| self.start_of_path(at - 1)).flatten();
         let call = Call {
-            receiver: qualifier.and_then(|_| self.receiver(at - 1)),
+            receiver: start.and_then(|start| self.path(start..at - 1)),
             first: first.and_then(|first| self.path(first)),
             name: name.to_owned(),
-            qualifier: qualifier.map(str::to_owned),
+            at: self.bytes(&(at..at + 1)).start,
+            qualifier: has_dot.then(|| start.map_or_default(|start| self.joined(start..at - 1))),
             arguments,
             is_optional: is_optional || arguments.is_none(),
         };

@@ -2,7 +2,7 @@
 
 use super::{Parser, is_name};
 use crate::{
-    coverage::flow::{Type, Variable},
+    coverage::flow::{Type, Variable, member_path},
     syntax::Tokens,
 };
 use std::collections::HashMap;
@@ -21,15 +21,20 @@ fn canonical(word: &str) -> &str {
 }
 
 impl<'a> Parser<'a> {
-    /// Returns the type of a parameter, without its location and the contract that declares it.
-    pub(super) fn type_of(&self, parameter: Tokens) -> String {
-        let words = parameter.filter(|at| self.word(*at) != "." && self.word(at + 1) != ".");
-        let mut words: Vec<_> = words.map(|at| self.original(at)).collect();
-        words.retain(|word| !LOCATIONS.contains(word));
-        if words.len() > 1 && words.last().is_some_and(|last| is_name(last)) {
-            words.pop();
+    /// Returns the paths and signs of a parameter's type, without its location.
+    pub(super) fn type_of(&self, parameter: Tokens) -> Vec<String> {
+        let mut parts = Vec::<String>::new();
+        for word in parameter.map(|at| self.word(at)) {
+            match parts.last_mut() {
+                Some(path) if word == "." || path.ends_with('.') => path.push_str(word),
+                _ if LOCATIONS.contains(&word) => {}
+                _ => parts.push(canonical(word).to_owned()),
+            }
         }
-        words.into_iter().map(canonical).collect()
+        if parts.len() > 1 && parts.last().is_some_and(|last| is_name(last)) {
+            parts.pop();
+        }
+        parts
     }
 
     /// Returns the type with which a declaration begins.
@@ -46,22 +51,20 @@ impl<'a> Parser<'a> {
             let inside = self.inside(tokens.start + 1);
             (depth, tokens) = (depth + 1, self.find(inside.clone(), &[">"]) + 1..inside.end);
         }
-        let dots = if self.word(tokens.start + 1) == "." {
-            2
-        } else {
-            0
-        };
-        let name = canonical(self.original(tokens.start + dots)).to_owned();
-        Type { name, depth }
+        let mut end = tokens.start + 1;
+        while end < tokens.end && self.word(end) == "." {
+            end += 2;
+        }
+        let path = canonical(&self.joined(tokens.start..end)).to_owned();
+        Type { path, depth }
     }
 
     /// Reads the fields of a struct.
     pub(super) fn fields(&mut self, header: Tokens) {
         let (name, mut fields) = (self.word(header.start + 1), self.inside(header.end));
-        self.flow.structs.push(name.to_owned());
         while !fields.is_empty() {
             let end = self.find(fields.clone(), &[";"]);
-            let key = (name.to_owned(), self.word(end - 1).to_owned());
+            let key = member_path(self.contract_name(), Some(name), self.word(end - 1));
             self.flow
                 .members
                 .insert(key, self.outline(fields.start..end));
@@ -94,7 +97,7 @@ impl<'a> Parser<'a> {
     }
 
     /// Returns the start of the names, dots and indexes that end before a token.
-    fn start_of_path(&self, end: usize) -> Option<usize> {
+    pub(super) fn start_of_path(&self, end: usize) -> Option<usize> {
         let mut depth = 0_usize;
         for at in (end.saturating_sub(PATH_MAX).max(1)..end).rev() {
             match self.word(at) {
@@ -108,11 +111,6 @@ impl<'a> Parser<'a> {
             }
         }
         None
-    }
-
-    /// Returns the variable before a dot.
-    pub(super) fn receiver(&self, dot: usize) -> Option<Variable> {
-        self.path(self.start_of_path(dot)?..dot)
     }
 
     /// Returns the variable that some tokens are, unless they are another expression.

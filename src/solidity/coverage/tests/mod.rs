@@ -2,7 +2,7 @@
 
 #![allow(clippy::unwrap_used)]
 
-mod libraries;
+mod namesakes;
 mod parser;
 mod reports;
 mod rules;
@@ -89,13 +89,17 @@ impl Made {
                 .statements
                 .iter()
                 .find(|statement| statement.start == start);
-            found.map(|statement| statement.hits)
+            found
+                .map(|it| it.count)
+                .filter(|it| !it.undecided)
+                .map(|it| it.hits)
         })
     }
 
     fn branches(&self, frames: &[Frame]) -> Vec<u64> {
         let branches = self.covered(frames).branches;
-        branches.iter().map(|branch| branch.hits).collect()
+        let decided = branches.iter().filter(|branch| !branch.count.undecided);
+        decided.map(|branch| branch.count.hits).collect()
     }
 }
 

@@ -74,7 +74,8 @@ fn statements_functions_and_branches_are_found() {
     assert_eq!(lines, [2, 2, 10, 13, 13, 16, 16, 17, 21]);
     let flow = Flow::new(TEXT);
     assert_eq!(flow.contracts[0].getters, ["map"]);
-    assert_eq!(flow.operators, ["plus"]);
+    let bound = &flow.attachments[0];
+    assert!(bound.path == "plus" && bound.is_operator && bound.is_global);
 }
 
 /// A published source is untrusted input.

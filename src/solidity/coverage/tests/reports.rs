@@ -92,7 +92,7 @@ fn a_path_has_its_newest_text_and_a_deleted_one_is_gone() {
         let lines = files.iter().map(|file| {
             format!(
                 "{} {} {}",
-                file.path, file.lines[0].line, file.lines[0].hits
+                file.path, file.lines[0].line, file.lines[0].count.hits
             )
         });
         lines.collect::<Vec<_>>()

@@ -79,7 +79,7 @@ fn a_check_fails_only_at_its_own_instruction() {
     // No conditional jump rules out the other side.
     let sides = |ran| {
         let file = made.covered(&[made.frame(ran, false)]);
-        let taken = file.branches.iter().filter(|side| side.hits > 0);
+        let taken = file.branches.iter().filter(|side| side.count.hits > 0);
         taken.map(|side| side.branch).collect::<Vec<_>>()
     };
     assert_eq!(sides(&["x + y", "require(x + y)", "last"]), [0]);
@@ -156,7 +156,7 @@ fn the_revert_data_tells_which_check_has_failed() {
 fn the_type_of_a_variable_selects_an_overload() {
     let text = "struct A { uint a; } struct B { A[] list; }
         library L { function add(A storage a) internal { chosen; } function add(B storage b) internal { other; } }
-        contract C { mapping(uint => B) all; function f() public { one; all[1].list[2].add(); } }";
+        contract C { using L for *; mapping(uint => B) all; function f() public { one; all[1].list[2].add(); } }";
     let made = made(text, &["one"]);
     assert_eq!(
         made.hits(&[made.frame(&["one"], true)], ["chosen", "other"]),
