@@ -13,7 +13,7 @@
 #                                                         the CPU of cheats, traces, loads, snapshots and reads, beside anvil
 #   scripts/bench.sh --instructions [--quick] [WORKLOAD…] their instructions, polls and allocations by valgrind, beside the last release
 #                                                         or the program in PRALINE_BASELINE; fails at 10 % more
-#   scripts/bench.sh --failures                           how long the client of a failing call waits, beside anvil
+#   scripts/bench.sh --failures                           the wait for a failing call, and the CPU of a burst of them, beside anvil
 #   scripts/bench.sh --gateway                            the pauses, the latency and the subscribers of a gateway, beside HAProxy
 #   scripts/bench.sh --growth [--quick] [SCENE…]          the cost of requests at ten times the size; fails above its floors
 #   scripts/bench.sh --month [--days N] [--blocks N] [--no-anvil] [--short]

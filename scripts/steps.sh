@@ -258,7 +258,7 @@ test_folder() {
 
 # This selection runs for every commit, however slow the machine is.
 test_debugger() {
-    test_files stacks/{lines,why,agreement,unsourced}.test.mjs coverage/checks.test.mjs &&
+    test_files stacks/{lines,why,agreement,unsourced,helpers,bursts}.test.mjs coverage/{checks,namesakes,undecided}.test.mjs &&
         PRALINE_COVERAGE_SETS=misleading,variables-5 test_files coverage/values.test.mjs
 }
 

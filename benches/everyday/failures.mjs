@@ -1,16 +1,19 @@
-// Measures how long the client of a failing call waits, on anvil and on Praline, in an empty
-// directory and with each server's default output. The call counts up, and then reverts.
+// Measures how long the client of a failing call waits, and the server's CPU for a burst of small
+// ones. anvil and Praline run in an empty directory, with their default output. The call counts up,
+// and then reverts.
 //
 //   PRALINE=PROGRAM node benches/everyday/failures.mjs
 
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { foundry, praline } from '../../tests/clients/lib/serve.mjs';
-import { rpc } from '../growth/node.mjs';
+import { post, rpc } from '../growth/node.mjs';
 import { withServer } from './server.mjs';
+import { rest, usage } from './usage.mjs';
 
 const ROUNDS = 5;
 const CALLS = 20;
+const BURST_CALLS = 5000;
 /** A person or a page leaves the node time for the explanation between two failures. */
 const PAUSE_MS = 100;
 const COUNTER = `0x${'c0de'.padStart(40, '0')}`;
@@ -48,15 +51,46 @@ const waits = (command, gas) =>
     return samples;
   });
 
-console.log('| gas of the call | anvil, ms | one node ÷ anvil | default ÷ anvil |');
-console.log('| --: | --: | --: | --: |');
-for (const gas of [190_000, 14_000_000]) {
-  const samples = Object.values(COMMANDS).map(() => /** @type {number[]} */ ([]));
-  for (let round = 0; round < ROUNDS; round++) {
-    for (const [index, command] of Object.values(COMMANDS).entries())
-      samples[index].push(...(await waits(command, gas)));
+/**
+ * Returns the milliseconds of CPU for a burst, with the work that follows its last response.
+ * @type {(command: string[], batch: number) => Promise<number[]>}
+ */
+const burstCpu = (command, batch) =>
+  withServer(command, async ({ url, pid }) => {
+    await rpc(url, 'anvil_setCode', [COUNTER, CODE]);
+    await rest(pid);
+    const { cpuMs } = await usage(pid, async () => {
+      for (let first = 0; first < BURST_CALLS; first += batch) {
+        const calls = Array.from({ length: batch }, (_, id) => {
+          const data = `0x${'3'.padStart(64, '0')}${(first + id).toString(16).padStart(8, '0')}`;
+          return { jsonrpc: '2.0', id, method: 'eth_call', params: [{ to: COUNTER, data }] };
+        });
+        const responses = await post(url, batch === 1 ? calls[0] : calls);
+        for (const { error } of [responses].flat()) assert.match(error.message, /reverted/);
+      }
+      await sleep(1500);
+    });
+    return [cpuMs];
+  });
+
+/**
+ * Measures the servers by turns, and prints a row for each size.
+ * @type {(title: string, sizes: number[], measure: typeof waits) => Promise<void>}
+ */
+async function compare(title, sizes, measure) {
+  console.log(`\n| ${title} | anvil, ms | one node ÷ anvil | default ÷ anvil |`);
+  console.log('| --: | --: | --: | --: |');
+  for (const size of sizes) {
+    const samples = Object.values(COMMANDS).map(() => /** @type {number[]} */ ([]));
+    for (let round = 0; round < ROUNDS; round++) {
+      for (const [index, command] of Object.values(COMMANDS).entries())
+        samples[index].push(...(await measure(command, size)));
+    }
+    const [anvil, ...own] = samples.map(median);
+    const cells = [anvil, ...own.map((ms) => ms / anvil)].map((figure) => figure.toFixed(2));
+    console.log(`| ${size.toLocaleString('en')} | ${cells.join(' | ')} |`);
   }
-  const [anvil, ...own] = samples.map(median);
-  const cells = [anvil, ...own.map((ms) => ms / anvil)].map((figure) => figure.toFixed(2));
-  console.log(`| ${gas.toLocaleString('en')} | ${cells.join(' | ')} |`);
 }
+
+await compare(`CPU for ${BURST_CALLS} calls, in batches of`, [1, 100], burstCpu);
+await compare('wait for a call with this gas', [190_000, 14_000_000], waits);

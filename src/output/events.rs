@@ -10,7 +10,7 @@ use super::{
     style::{Mark, Style},
 };
 use praline_chain::block::BlockRecord;
-use praline_rpc::TransactionReport;
+use praline_rpc::{FailureDetail, TransactionReport};
 use serde_json::{Value, json};
 use std::{borrow::Cow, fmt::Write as _, sync::Arc};
 
@@ -70,14 +70,22 @@ impl Printer {
         origin: Origin<'_>,
         (method, params): (&str, &str),
         message: &str,
-        explanation: Option<&str>,
+        detail: Option<FailureDetail<'_>>,
     ) {
         let message = cut(message);
+        let explanation = match detail {
+            Some(FailureDetail::Explained(text)) => Some(text),
+            Some(FailureDetail::Counted(_)) | None => None,
+        };
+        let is_counted = matches!(detail, Some(FailureDetail::Counted(_)));
         // The repetitions of a failure share its link, even if the time in its text changes.
         let link = explanation
             .and_then(|text| text.rsplit_once("\n    Debug: "))
             .map(|(_, link)| link.to_owned());
         match self.format() {
+            Format::Text if self.style().is_watched() && is_counted => {
+                self.request_line(origin.mark(), &format!("✗ further failures in {method}"));
+            }
             Format::Text if self.style().is_watched() => {
                 let asked = || {
                     let params = shortened(params);
@@ -115,6 +123,15 @@ impl Printer {
                     "{mark}RPC request failed:\n    Request: {method} {asked}\n    Error: {message}\n"
                 );
                 // Tools count the three lines above, so only the explanation is left out.
+                if let Some(FailureDetail::Counted(first)) = detail {
+                    if let Some(first) = first {
+                        let _ = writeln!(
+                            text,
+                            "    A failure of this kind was explained earlier: {first}"
+                        );
+                    }
+                    return self.routine(text);
+                }
                 let earlier = link.as_deref().unwrap_or_default();
                 let repeated = format!("{text}    This failure was explained earlier: {earlier}\n");
                 if let Some(explanation) = explanation {

@@ -6,7 +6,7 @@
 use futures::future::BoxFuture;
 use praline_replica::api::ChainEvent;
 use praline_rpc::Narration;
-use std::future::pending;
+use std::{future::pending, mem};
 use tokio::{
     sync::{
         broadcast::{
@@ -44,6 +44,7 @@ impl Following {
             narration,
             events,
             entry_events: Vec::new(),
+            has_missed: false,
         }));
     }
 
@@ -80,9 +81,16 @@ struct Source {
     events: broadcast::Receiver<ChainEvent>,
     /// The events of the next entry. Only the last of them tells which entry that is.
     entry_events: Vec<ChainEvent>,
+    /// Whether events were lost since the last printed entry.
+    has_missed: bool,
 }
 
 impl Source {
+    fn miss_events(&mut self) {
+        self.entry_events.clear();
+        self.has_missed = true;
+    }
+
     /// Discards the entries up to `printed`, and returns the next one's index if it is complete.
     fn entry_after(&mut self, printed: u64) -> Option<u64> {
         loop {
@@ -94,7 +102,7 @@ impl Source {
             }
             match self.events.try_recv() {
                 Ok(event) => self.entry_events.push(event),
-                Err(TryRecvError::Lagged(_)) => self.entry_events.clear(),
+                Err(TryRecvError::Lagged(_)) => self.miss_events(),
                 Err(TryRecvError::Empty | TryRecvError::Closed) => return None,
             }
         }
@@ -141,8 +149,7 @@ impl Sources {
             }
             match first.events.recv().await {
                 Ok(event) => first.entry_events.push(event),
-                // Missed events are not printed.
-                Err(RecvError::Lagged(_)) => first.entry_events.clear(),
+                Err(RecvError::Lagged(_)) => first.miss_events(),
                 Err(RecvError::Closed) => break,
             }
         }
@@ -151,6 +158,9 @@ impl Sources {
 
     async fn print_entry(&mut self, member: usize, index: u64) {
         let source = &mut self.members[member];
+        if mem::take(&mut source.has_missed) {
+            source.narration.missed();
+        }
         if let Some(ChainEvent::Entry(entry)) = source.entry_events.last() {
             source.narration.begin_entry(entry.term);
         }
@@ -162,6 +172,7 @@ impl Sources {
         self.printed = index;
         for standby in &mut self.members[1..] {
             standby.entry_after(index);
+            standby.has_missed = false;
         }
     }
 

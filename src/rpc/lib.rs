@@ -49,6 +49,7 @@ pub use context::{
     wallets::ClientMemory,
 };
 pub use debugger::{
+    explanations::FailureDetail,
     meter::Measures,
     narration::{Narration, Narrator, TransactionReport},
     printer::{Print, Traces, Trees},

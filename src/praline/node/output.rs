@@ -8,7 +8,9 @@ use crate::{
     telemetry::{Format, Origin, Printer},
 };
 use praline_chain::{block::BlockRecord, evm::trace::tree::TreeStyle};
-use praline_rpc::{Narrator, OnRequest, Print, RequestLog, Traces, TransactionReport, Trees};
+use praline_rpc::{
+    FailureDetail, Narrator, OnRequest, Print, RequestLog, Traces, TransactionReport, Trees,
+};
 use std::sync::{
     Arc,
     atomic::{AtomicBool, Ordering::Relaxed},
@@ -212,10 +214,10 @@ impl Narrator for NodeOutput {
         self.print(|printer, origin| printer.removed(origin, blocks));
     }
 
-    fn explained(&self, method: &str, params: &str, message: &str, explanation: &str) {
+    fn explained(&self, method: &str, params: &str, message: &str, detail: FailureDetail<'_>) {
         let request = (method, params);
         self.print(|printer, origin| {
-            printer.failed_request(origin, request, message, Some(explanation));
+            printer.failed_request(origin, request, message, Some(detail));
         });
     }
 }

@@ -522,7 +522,7 @@ fn on_a_terminal_an_explained_failure_begins_with_its_cause_and_has_no_json() {
             Origin::default(),
             (method, "[{}]"),
             "execution reverted",
-            Some(explanation),
+            Some(praline_rpc::FailureDetail::Explained(explanation)),
         );
     }
     printer.flush(Duration::from_secs(5));

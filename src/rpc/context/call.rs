@@ -82,6 +82,8 @@ pub(crate) struct Call {
     pin: Option<Arc<OnceCell<Source>>>,
     /// The time of its reads in Unix milliseconds, if it is [captured](Self::captured).
     captured_ms: Option<u64>,
+    /// The result of a run that was reported, and that this one repeats quietly.
+    first_run: Option<Arc<RpcResult>>,
     patience: Option<Patience>,
 }
 
@@ -119,6 +121,7 @@ impl Call {
             retry: None,
             pin: None,
             captured_ms: None,
+            first_run: None,
             patience: context.node.debugger.contracts.patience(),
         };
         let guard = CancelOnDrop(call.cancel.clone());
@@ -145,6 +148,7 @@ impl Call {
             retry: None,
             pin: None,
             captured_ms: None,
+            first_run: None,
             patience: context.node.debugger.contracts.patience(),
         }
     }
@@ -224,6 +228,12 @@ impl Call {
         !self.caller.is_quiet && self.missing.as_ref().is_none_or(MissingFacts::has_result)
     }
 
+    /// Returns the result of the reported run that this one repeats, unless this one lacks facts.
+    pub(crate) fn first_run(&self) -> Option<&RpcResult> {
+        let has_result = self.missing.as_ref().is_none_or(MissingFacts::has_result);
+        self.first_run.as_deref().filter(|_| has_result)
+    }
+
     /// Returns a copy of this call that records missing facts. If it records any, its result must be discarded.
     pub(crate) fn collecting(&self, missing: &MissingFacts, retry: Option<&RetryInput>) -> Self {
         Self {
@@ -244,12 +254,18 @@ impl Call {
     }
 
     /// Returns a copy of this call that sees the present chain and time for as long as it lives.
-    /// Its work outlives the call, and does not take the threads of the call's connection.
-    pub(crate) async fn captured(&self) -> Result<Self, RpcError> {
+    /// Its work outlives the call, and does not take the threads of the call's connection. If the
+    /// chain has not changed since `earlier` was captured, the two share it.
+    pub(crate) async fn captured(&self, earlier: Option<Self>) -> Result<Self, RpcError> {
+        let is_present = |pin: &Arc<OnceCell<Source>>| {
+            self.behind == 0
+                && (pin.get()).is_some_and(|(chain, _)| Arc::ptr_eq(chain, &self.backend.local()))
+        };
+        let shared = || earlier?.pin.filter(is_present);
         let mut captured = Self {
             cancel: CancelFlag::within(&self.caller.quota.node_limits),
             missing: self.missing.as_ref().map(|_| MissingFacts::default()),
-            pin: Some(self.pin.clone().unwrap_or_default()),
+            pin: Some(self.pin.clone().or_else(shared).unwrap_or_default()),
             captured_ms: Some(self.backend.now_ms()),
             ..self.clone()
         };
@@ -278,10 +294,10 @@ impl Call {
     }
 
     /// Runs a read that changes nothing. If a revert or pruning has come between its steps, it runs once more, pinned.
-    pub(crate) async fn in_one_view<T, F: Future<Output = Result<T, RpcError>>>(
+    pub(crate) async fn in_one_view<F: Future<Output = RpcResult>>(
         &self,
         read: impl Fn(Self) -> F,
-    ) -> Result<T, RpcError> {
+    ) -> RpcResult {
         let (archive, version) = (self.backend.archive(), self.backend.local().version());
         let result = read(self.clone()).await;
         let is_pruned = result.is_err() && archive.is_pruned_since(version);
@@ -290,9 +306,11 @@ impl Call {
         }
         let mut again = self.pinned();
         // What has run to its end is already printed and measured.
-        again.caller.is_quiet |= result
-            .err()
-            .is_none_or(|error| error.failure_data().is_some());
+        let has_ended = (result.as_ref().err()).is_none_or(|error| error.failure_data().is_some());
+        if has_ended && !self.caller.is_quiet {
+            again.caller.is_quiet = true;
+            again.first_run = Some(Arc::new(result));
+        }
         Box::pin(read(again)).await
     }
 

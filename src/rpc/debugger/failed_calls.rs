@@ -1,13 +1,16 @@
 //! Lists a chain's most recent failed calls and gas estimates, which leave no trace in the chain.
 
-use super::kept_failures::{FailedCall, FailureId};
+use super::{
+    explanations::Failure,
+    kept_failures::{FailedCall, FailureId},
+};
 use crate::protocol::format::{Json, List};
 use alloy::primitives::map::DefaultHashBuilder;
 use parking_lot::Mutex;
 use std::collections::VecDeque;
 
 /// The maximum number of stored calls.
-const CALLS_MAX: usize = 50;
+pub(super) const CALLS_MAX: usize = 50;
 /// The maximum size of a call's stored input, in bytes.
 const INPUT_MAX: usize = 4_096;
 
@@ -21,6 +24,8 @@ pub(crate) struct RecentFailures {
 
 #[derive(Debug)]
 struct Listed {
+    /// Its place among the failures of its chain.
+    number: u64,
     fingerprint: u64,
     id: Option<FailureId>,
     count: u64,
@@ -32,6 +37,11 @@ impl RecentFailures {
     pub(crate) fn add(
         &self,
         call: &FailedCall,
+        Failure {
+            number,
+            repetitions,
+            ..
+        }: &Failure,
         keep: impl FnOnce(Option<FailureId>) -> Option<FailureId>,
     ) -> Option<FailureId> {
         let fingerprint = call.fingerprint(&self.hasher);
@@ -41,7 +51,7 @@ impl RecentFailures {
             .position(|listed| listed.fingerprint == fingerprint);
         let earlier = earlier.and_then(|index| calls.remove(index));
         let id = keep(earlier.as_ref().and_then(|earlier| earlier.id));
-        let count = earlier.map_or(1, |earlier| earlier.count + 1);
+        let count = earlier.map_or(0, |earlier| earlier.count) + repetitions;
 
         let request = &call.call.request;
         let (to, input) = (
@@ -65,12 +75,18 @@ impl RecentFailures {
             o.text("message", &call.trace.message());
             o.text("text", &call.trace.to_string());
         });
-        calls.push_front(Listed {
-            fingerprint,
-            id,
-            count,
-            json: json.into_bytes(),
-        });
+        // In a burst, the first failure of a kind is listed before older ones that were counted.
+        let place = calls.partition_point(|listed| listed.number > *number);
+        calls.insert(
+            place,
+            Listed {
+                number: *number,
+                fingerprint,
+                id,
+                count,
+                json: json.into_bytes(),
+            },
+        );
         calls.truncate(CALLS_MAX);
         id
     }

@@ -1,7 +1,7 @@
 //! Finds out why a call or a transaction failed by executing it again, so successful executions pay no overhead.
 
 use super::{
-    explanations::{self, Failure},
+    explanations::{self, Failure, FailureDetail},
     kept_failures::KeptContext,
     meter,
     narration::names_in,
@@ -9,23 +9,19 @@ use super::{
 };
 use crate::{
     context::{
-        call::Call,
+        call::{Call, RpcResult},
         execution::{at, call_gas},
         writers::{Start, Writers, version_at},
     },
-    protocol::error::{Explanation, RpcError},
+    protocol::error::{Explanation, Finding, RpcError},
 };
-use alloy::{
-    consensus::Transaction as _,
-    eips::BlockId,
-    primitives::{B256, Bytes},
-};
+use alloy::{consensus::Transaction as _, eips::BlockId, primitives::B256};
 use praline_chain::{
     block::BlockRecord,
     command::Write,
     evm::{
         bundle::Failures,
-        call::call_with_console,
+        call::call as run_call,
         trace::{
             self, TracedCall, batches,
             failed_run::{self, Detail, End, Frame},
@@ -167,11 +163,17 @@ pub(crate) async fn report_call(
     };
     meter::count_call(call, &traced, id, true).await;
 
-    let explanation = report_failure(call, Arc::clone(&traced), id, data.clone()).await;
+    let failure = Failure::new(Arc::clone(&traced), id, Some(data.clone()));
+    let explanation = match call.first_run() {
+        Some(first) => Some(explain_repetition(call, first, failure).await),
+        None => report_failure(call, failure).await,
+    };
     if names_cause(call) {
-        let cause = if let Some(explanation) = explanation.clone() {
-            let explained = explanation.finished().await;
-            explained.map(|explained| shown_cause(call, &explained.trace))
+        let cause = if let Some(own) = explanation.clone().filter(|it| !it.is_borrowed) {
+            match own.finished().await {
+                Finding::Explained(explained) => Some(shown_cause(call, &explained.trace)),
+                Finding::Prevented(_) | Finding::Nothing => None,
+            }
         } else {
             let found = of_call(call, traced, id, Depth::Stack).await.ok().flatten();
             let same = found.filter(|(trace, _)| trace.data == data);
@@ -187,6 +189,19 @@ pub(crate) async fn report_call(
     }
 }
 
+/// Explains the failure of a call that a revert has made run again, unless its first run has.
+async fn explain_repetition(call: &Call, first: &RpcResult, failure: Failure) -> Explanation {
+    let first = first.as_ref().err();
+    let same = first.filter(|error| error.failure_data().as_ref() == Some(&failure.data));
+    if let Some(earlier) = same.and_then(RpcError::explanation)
+        && (earlier.is_borrowed
+            || matches!(earlier.clone().finished().await, Finding::Explained(_)))
+    {
+        return earlier;
+    }
+    explanations::begin(call, failure).await
+}
+
 /// Does the same for a transaction whose gas the node could not estimate. It will never be mined,
 /// so its `console.log` is printed here.
 pub(crate) async fn report_estimate(
@@ -199,7 +214,7 @@ pub(crate) async fn report_estimate(
         let (asked, call_gas) = (Arc::clone(&traced), call_gas(call, None));
         let lines = call.run_on_view(move |view| {
             at(view, id, call_gas, |context| {
-                Ok(call_with_console(context, &asked.request, None, None, true).console)
+                Ok(run_call(context, &asked.request, None, None, true).console)
             })
         });
         printer.print_console(&lines.await.unwrap_or_default());
@@ -213,7 +228,7 @@ pub(crate) async fn report_sequence(call: &Call, mut failures: Failures, id: Blo
     for (traced, data) in failures.calls {
         let traced = Arc::new(traced);
         meter::count_call(call, &traced, id, true).await;
-        let explanation = report_failure(call, traced, id, data).await;
+        let explanation = report_failure(call, Failure::new(traced, id, Some(data))).await;
         print_inside_success(call, explanation, PART_FAILED.to_owned()).await;
     }
 }
@@ -221,7 +236,7 @@ pub(crate) async fn report_sequence(call: &Call, mut failures: Failures, id: Blo
 /// Reports the failed items of a batch, such as the reads that wagmi sends through Multicall3.
 pub(crate) async fn report_items(call: &Call, traced: Arc<TracedCall>, id: BlockId) {
     if call.printer().prints_failures() {
-        let explanation = report_failure(call, traced, id, Bytes::new()).await;
+        let explanation = report_failure(call, Failure::new(traced, id, None)).await;
         print_inside_success(call, explanation, PART_FAILED.to_owned()).await;
     }
 }
@@ -232,38 +247,25 @@ pub(crate) async fn print_inside_success(
     explanation: Option<Explanation>,
     message: String,
 ) {
-    if let Some(explanation) = explanation
+    if let Some(explanation) = explanation.filter(|_| call.is_reported())
         && let Some(narrator) = &call.context.printer.narrator
     {
         let method = call.method;
-        explanations::print_when_finished(call, narrator, explanation, move |narrator, text| {
-            if let Some(text) = text {
-                narrator.explained(method, "[…]", &message, text);
+        explanations::print_when_finished(call, narrator, explanation, move |narrator, detail| {
+            if let Some(detail @ FailureDetail::Explained(_)) = detail {
+                narrator.explained(method, "[…]", &message, detail);
             }
         })
         .await;
     }
 }
 
-/// Begins to explain a call that has returned `data`, unless the call is left out of the log.
-async fn report_failure(
-    call: &Call,
-    traced: Arc<TracedCall>,
-    block: BlockId,
-    data: Bytes,
-) -> Option<Explanation> {
+/// Begins to explain a failure, unless its call is left out of the log.
+async fn report_failure(call: &Call, failure: Failure) -> Option<Explanation> {
     if !call.is_reported() {
         return None;
     }
-    explanations::begin(
-        call,
-        Failure {
-            traced,
-            block,
-            data,
-        },
-    )
-    .await
+    Some(explanations::begin(call, failure).await)
 }
 
 /// Returns whether the errors of calls name the causes that the artifacts give.

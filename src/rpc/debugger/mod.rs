@@ -3,6 +3,7 @@
 //! *Invariant.* Everything here works on a second execution, so no result of a transaction or a
 //! call depends on it.
 
+mod bursts;
 pub(crate) mod contracts;
 pub(crate) mod explanations;
 pub(crate) mod failed_calls;

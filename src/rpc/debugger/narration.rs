@@ -3,7 +3,7 @@
 //! *Invariant.* A report waits for no quorum, and fetches no facts on a fork, so the chain is the same with and without
 //! output.
 
-use super::missing_code;
+use super::{explanations::FailureDetail, missing_code, printer::Print};
 use crate::{
     context::{
         Context,
@@ -45,6 +45,7 @@ use praline_solidity::{Cause, Decoder, Narrative, Project, StackTrace};
 use praline_types::Term;
 use std::{
     cell::LazyCell,
+    ops::Deref,
     sync::{Arc, Weak},
 };
 
@@ -104,8 +105,8 @@ pub trait Narrator: RequestLog {
     /// Reports that blocks left the chain, the highest first.
     fn removed(&self, blocks: &[Arc<BlockRecord>]);
 
-    /// Replaces [`RequestLog::failed`] for a call whose failure has an explanation.
-    fn explained(&self, method: &str, params: &str, message: &str, explanation: &str);
+    /// Replaces [`RequestLog::failed`] for a call whose failure was explained or counted.
+    fn explained(&self, method: &str, params: &str, message: &str, detail: FailureDetail<'_>);
 }
 
 /// What a mined transaction did.
@@ -123,6 +124,8 @@ pub struct TransactionReport {
     pub events: Vec<String>,
     /// Whether it has failed in a forked contract whose sources could be fetched.
     pub(crate) lacks_sources: bool,
+    /// Why its failure has no explanation.
+    obstacle: Option<String>,
 }
 
 /// Turns the events of a chain into reports for its [`Narrator`].
@@ -158,6 +161,13 @@ impl Narration {
         }
     }
 
+    /// Says that events were missed.
+    pub fn missed(&self) {
+        if let Some(context) = self.context.upgrade() {
+            report_missed_blocks(&context);
+        }
+    }
+
     /// Processes the next event.
     pub async fn event(&mut self, event: ChainEvent) {
         let Some(context) = self.context.upgrade() else {
@@ -175,9 +185,20 @@ impl Narration {
                 let callers = hashes.filter(|hash| self.console_callers.remove(hash));
                 let callers: B256Set = callers.collect();
                 let reports = reports(&context, &block, callers).await;
+                let obstacle = match &reports {
+                    Ok(reports) => reports.iter().find_map(|report| report.obstacle.clone()),
+                    Err(error) => (0..block.transactions.len())
+                        .any(|index| may_have_failure(&block, index))
+                        .then(|| error.message().to_owned()),
+                };
+                let reports = reports.unwrap_or_default();
                 match &self.leader {
                     Some((_, leader)) => narrator.block_by(leader, &block, &reports),
                     None => narrator.block(&block, &reports),
+                }
+                if let Some(reason) = obstacle.filter(|_| context.printer.is_narrated()) {
+                    let subject = format_args!("some failures of block {}", block.header.number);
+                    context.printer.print_obstacle(subject, &reason);
                 }
                 if reports.iter().any(|report| report.lacks_sources) {
                     narrator.lacks_sources();
@@ -191,24 +212,32 @@ impl Narration {
     }
 }
 
+/// Says that the queue of a chain's events has overflowed.
+pub(super) fn report_missed_blocks(context: &Context) {
+    if let Some(Print(print)) = &context.printer.stack_traces {
+        print(
+            "Blocks arrive faster than they can be printed, so some are left out with their explanations.",
+        );
+    }
+}
+
 async fn reports(
     context: &Arc<Context>,
     block: &Arc<BlockRecord>,
     console_callers: B256Set,
-) -> Vec<TransactionReport> {
+) -> Result<Vec<TransactionReport>, RpcError> {
     if block.transactions.is_empty() {
-        return Vec::new();
+        return Ok(Vec::new());
     }
     if has_only_payments(context, block) {
         // Without code there is nothing to look up, and a thread switch would cost more than the work.
         let mut reports = vec![TransactionReport::default(); block.transactions.len()];
         add_headlines(context, &local_view(context), None, block, &mut reports);
-        return reports;
+        return Ok(reports);
     }
     let (own, block) = (Arc::clone(context), Arc::clone(block));
     let work = move || Ok(describe(&own, &block, &console_callers));
-    let reports = Call::own(context).run(work).await;
-    reports.unwrap_or_default()
+    Call::own(context).run(work).await
 }
 
 /// Returns whether all transactions succeeded, and paid accounts without code.
@@ -351,7 +380,11 @@ fn describe(
             });
             report.console = lines.unwrap_or_default();
         }
-        if !may_have_failure(block, index) || failures == FAILURES_MAX {
+        if !may_have_failure(block, index) {
+            continue;
+        }
+        if failures == FAILURES_MAX {
+            report.obstacle = Some(format!("only the first {FAILURES_MAX} of a block get one"));
             continue;
         }
         failures += 1;
@@ -359,25 +392,10 @@ fn describe(
             report.reason = reason_in(&view, block, index, limits).ok().flatten();
             warn_of_new_prices(&view, block, index, limits);
         }
-        if has_details {
-            let frame = with_block(&view, block, |block| {
-                Ok(failed_run::of_transaction(
-                    Detail::Values,
-                    block,
-                    index,
-                    limits,
-                )?)
-            });
-            report.failure = frame.ok().flatten().and_then(|frame| {
-                let writers = Writers::new(&view, limits, Start::Transaction(block, index));
-                let link = debug_link(context, format_args!("tx/{}", mined.hash()));
-                let text = names_in(context, &view, &project, Some(block.hash), |names| {
-                    let trace = writers.explain(&frame, &project, names, false);
-                    report.lacks_sources = trace.lacks_sources();
-                    Ok(failure_text(context, &trace, report.reason.as_deref()) + &link)
-                });
-                text.ok()
-            });
+        if has_details
+            && let Err(error) = explain(context, &view, (block, index), limits, &project, report)
+        {
+            report.obstacle = Some(error.message().to_owned());
         }
     }
     add_headlines(
@@ -388,6 +406,40 @@ fn describe(
         &mut reports,
     );
     reports
+}
+
+/// Adds the explanation of a transaction's failure, or of its failed items, to its report.
+fn explain(
+    context: &Context,
+    view: &View,
+    (block, index): (&BlockRecord, usize),
+    limits: TraceLimits<'_>,
+    project: &impl Deref<Target = Project>,
+    report: &mut TransactionReport,
+) -> Result<(), RpcError> {
+    let frame = with_block(view, block, |block| {
+        Ok(failed_run::of_transaction(
+            Detail::Values,
+            block,
+            index,
+            limits,
+        )?)
+    });
+    let Some(frame) = frame? else {
+        return Ok(());
+    };
+
+    let writers = Writers::new(view, limits, Start::Transaction(block, index));
+    let link = debug_link(
+        context,
+        format_args!("tx/{}", block.transactions[index].hash()),
+    );
+    names_in(context, view, project, Some(block.hash), |names| {
+        let trace = writers.explain(&frame, project, names, false);
+        report.lacks_sources = trace.lacks_sources();
+        report.failure = Some(failure_text(context, &trace, report.reason.as_deref()) + &link);
+        Ok(())
+    })
 }
 
 /// Warns if a transaction has failed under Amsterdam's gas prices, and would not have under the earlier ones.

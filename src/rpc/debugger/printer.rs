@@ -1,14 +1,19 @@
 //! Configures what is printed about executions: Solidity's `console.log`, and traces. `printing` handles mined
 //! transactions.
 
-use super::{failed_calls::RecentFailures, narration::Narrator, seen::SeenTransactions};
+use super::{
+    bursts::Bursts, failed_calls::RecentFailures, narration::Narrator, seen::SeenTransactions,
+};
 use crate::{context::Context, protocol::error::Explanation};
 use alloy::primitives::map::AddressSet;
 use parking_lot::Mutex;
 use praline_chain::evm::trace::tree::TreeStyle;
 use praline_replica::api::ChainEvent;
 use praline_solidity::StackTrace;
-use std::sync::{Arc, OnceLock};
+use std::{
+    fmt::Display,
+    sync::{Arc, OnceLock, atomic::AtomicBool},
+};
 use tokio::sync::mpsc::Sender;
 
 /// Only a server prints. Testing this constant keeps the code of printing out of the node for tabs.
@@ -53,6 +58,7 @@ pub(crate) struct ExecutionPrinter {
     /// Matches mined transactions that failed.
     pub(crate) failed: SeenTransactions,
     pub(crate) failed_calls: RecentFailures,
+    pub(super) bursts: Bursts,
     /// The explanation of the last call that has failed, which the next one waits for.
     pub(crate) last_explanation: Mutex<Option<Explanation>>,
     /// The addresses without code about which the node has warned.
@@ -62,6 +68,8 @@ pub(crate) struct ExecutionPrinter {
     /// The events that a branch has yet to narrate. The queue and its task begin with the first of them. Each keeps
     /// its context, so a branch that is deleted at once is still narrated.
     pub(crate) queue: OnceLock<Sender<(ChainEvent, Arc<Context>)>>,
+    /// Whether a line has said that this queue is full.
+    pub(super) is_queue_full: AtomicBool,
 }
 
 impl ExecutionPrinter {
@@ -138,6 +146,13 @@ impl ExecutionPrinter {
         }
     }
 
+    /// Prints why something has no explanation.
+    pub(super) fn print_obstacle(&self, subject: impl Display, reason: &str) {
+        if let Some(Print(print)) = &self.stack_traces {
+            print(&obstacle_line(subject, reason));
+        }
+    }
+
     /// Prints the tree of a call, if it is selected.
     pub(crate) fn print_tree(&self, tree: Option<&str>, failed: bool) {
         if let (Some(Traces { print, trees, .. }), Some(tree)) = (&self.traces, tree)
@@ -146,6 +161,10 @@ impl ExecutionPrinter {
             (print.0)(&headed(tree));
         }
     }
+}
+
+pub(super) fn obstacle_line(subject: impl Display, reason: &str) -> String {
+    format!("    No explanation for {subject}: {reason}")
 }
 
 /// Adds anvil's heading to a trace.

@@ -8,7 +8,7 @@
 //! Where a narrator wants details, `console.log` and stack traces are part of its report of the block instead.
 
 use super::{
-    narration::{Narration, with_names},
+    narration::{Narration, report_missed_blocks, with_names},
     printer::{CAN_PRINT, Traces, headed},
 };
 use crate::{
@@ -30,7 +30,7 @@ use praline_types::Role;
 use serde::Deserialize;
 use std::{
     fmt::Write as _,
-    sync::{Arc, Weak},
+    sync::{Arc, Weak, atomic::Ordering::Relaxed},
 };
 use tokio::sync::{
     broadcast::{Receiver, error::RecvError},
@@ -68,8 +68,12 @@ pub(crate) async fn follow(context: Weak<Context>, mut events: Receiver<ChainEve
     loop {
         let event = match events.recv().await {
             Ok(event) => event,
-            // Missed events are not printed.
-            Err(RecvError::Lagged(_)) => continue,
+            Err(RecvError::Lagged(_)) => {
+                context
+                    .upgrade()
+                    .inspect(|context| report_missed_blocks(context));
+                continue;
+            }
             Err(RecvError::Closed) => return,
         };
         let Some(context) = context.upgrade() else {
@@ -128,7 +132,14 @@ fn narrate(context: &Arc<Context>, event: &ChainEvent) {
         }));
         queue
     });
-    let _ = queue.try_send((event.clone(), Arc::clone(context)));
+    let is_full = &context.printer.is_queue_full;
+    if queue.capacity() > QUEUE_MAX / 2 {
+        is_full.store(false, Relaxed);
+    }
+    let queued = queue.try_send((event.clone(), Arc::clone(context)));
+    if queued.is_err() && !is_full.swap(true, Relaxed) {
+        report_missed_blocks(context);
+    }
 }
 
 async fn print(context: Arc<Context>, event: ChainEvent) {
@@ -163,7 +174,9 @@ async fn print_stack_trace(context: Arc<Context>, hash: B256) {
         }
         Ok(None) => {}
         Err(error) => {
-            tracing::debug!(%hash, ?error, "cannot print the stack trace of a transaction");
+            context
+                .printer
+                .print_obstacle(format_args!("transaction {hash}"), error.message());
         }
     }
 }

@@ -2,7 +2,10 @@
 
 use crate::{
     context::{Context, access::Access, report::request_log::RequestLog},
-    debugger::{explanations::print_when_finished, narration::Narrator},
+    debugger::{
+        explanations::{FailureDetail, print_when_finished},
+        narration::Narrator,
+    },
     methods::table::Method,
     protocol::{error::Explanation, response::ResponsePayload},
 };
@@ -68,13 +71,13 @@ impl<'a> Completed<'a> {
             params: self.params.into_owned().into(),
             ..self
         };
-        let print = move |narrator: &dyn Narrator, text: Option<&str>| {
-            owned.write(narrator, text.map(|text| (narrator, text)));
+        let print = move |narrator: &dyn Narrator, detail: Option<FailureDetail<'_>>| {
+            owned.write(narrator, detail.map(|detail| (narrator, detail)));
         };
         print_when_finished(context, narrator, explanation, print).await;
     }
 
-    fn write(&self, log: &dyn RequestLog, explained: Option<(&dyn Narrator, &str)>) {
+    fn write(&self, log: &dyn RequestLog, explained: Option<(&dyn Narrator, FailureDetail<'_>)>) {
         let Self { name, params, .. } = self;
         // An error message may quote a secret, unless it is that of a failed execution.
         let is_hidden = self.has_secrets && self.failure.is_some() && explained.is_none();
@@ -88,8 +91,8 @@ impl<'a> Completed<'a> {
                 log.failed(name, params, "hidden, because it may contain a secret");
             }
             (Some(message), None) => log.failed(name, params, &hide(message)),
-            (Some(message), Some((narrator, text))) => {
-                narrator.explained(name, params, &hide(message), text);
+            (Some(message), Some((narrator, detail))) => {
+                narrator.explained(name, params, &hide(message), detail);
             }
         }
     }

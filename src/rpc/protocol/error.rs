@@ -16,7 +16,7 @@ mod wallet;
 
 pub(crate) use {access_list::AccessListError, wallet::BatchError};
 
-pub(crate) use explanation::{Explained, Explanation};
+pub(crate) use explanation::{Explained, Explanation, Finding};
 
 use alloy::primitives::{B256, Bytes};
 use jsonrpsee::types::ErrorObjectOwned;
