@@ -180,7 +180,8 @@ impl<'a> Review<'a> {
     }
 
     /// Returns the offsets at which a function calls another one. An override between the two may
-    /// have no span, and then the name tells the call. The header stands for the call of a modifier.
+    /// have no span, and then the name tells the call. The header stands for the call of a
+    /// modifier.
     fn calls(&self, caller: &Span<'_>, callee: &Function) -> Vec<usize> {
         let all = calls_in(self.0, caller).into_iter();
         let offsets: Vec<_> = all

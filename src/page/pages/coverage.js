@@ -69,9 +69,9 @@ const leftOut = (count, most, noun) => count > most && html`<p class="quiet olde
 /** @param {Item[]} items */
 function ratio(items) {
   const run = items.filter(({ hits }) => hits).length;
-  const open = items.filter(({ undecided }) => undecided).length;
+  const unknown = items.filter(({ undecided }) => undecided).length;
   // Rounded down, so that only all of them are 100%.
-  return items.length ? html`${Math.floor((100 * run) / items.length)}% <small>${grouped(run)}/${grouped(items.length)}${open > 0 && `, ${grouped(open)} undecided`}</small>` : html`<span class="quiet">none</span>`;
+  return items.length ? html`${Math.floor((100 * run) / items.length)}% <small>${grouped(run)}/${grouped(items.length)}${unknown > 0 && `, ${grouped(unknown)} undecided`}</small>` : html`<span class="quiet">none</span>`;
 }
 
 /**

@@ -198,7 +198,8 @@ fn kind_of(call: &Call, Failure { traced, data, .. }: &Failure) -> Kind {
     (call.method, traced.request.to, function, error)
 }
 
-/// Ends a burst once the failures have slowed down, or after some time, so that its number is shown.
+/// Ends a burst once the failures have slowed down, or after some time, so that its number is
+/// shown.
 async fn watch(context: Arc<Context>, running: Arc<Running>, _place: OwnedSemaphorePermit) {
     let host = &context.node.host;
     let printer = &context.printer;
@@ -216,8 +217,8 @@ async fn watch(context: Arc<Context>, running: Arc<Running>, _place: OwnedSemaph
     list_in_background(&context, waiting, None);
     if let Some(Print(print)) = printer.stack_traces.as_ref().filter(|_| counted > 0) {
         print(&format!(
-            "More than {RATE} calls failed in a second, so only the first of each kind was \
-             explained. Further failures: {counted}"
+            "More than {RATE} calls failed in a second, so from then on only the first of each \
+             kind was explained. Further failures: {counted}"
         ));
     }
     finish_due(&context).await;

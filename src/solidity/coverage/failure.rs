@@ -52,8 +52,8 @@ pub(crate) fn called_function<'a>(contract: &'a Compiled, input: &[u8]) -> Optio
     Some(span)
 }
 
-/// Returns the functions and modifiers that the function of a span may call, each with the offset of
-/// its name in that call.
+/// Returns the functions and modifiers that the function of a span may call, each with the offset
+/// of its name in that call.
 pub(crate) fn calls_in<'a>(contract: &'a Compiled, caller: &Span<'_>) -> Vec<(usize, Span<'a>)> {
     let derived = contract.derived();
     let is_own = |file: &File| ptr::eq(&raw const *file.source, caller.source);

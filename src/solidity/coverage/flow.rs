@@ -3,9 +3,9 @@
 //! A *unit* is what runs from top to bottom: a function, also of assembly, a modifier, an initializer, or one iteration of a loop. A loop
 //! statement calls its iterations. A unit is named by the index of its first node, and its edges only lead forward.
 //!
-//! *Invariants.* Nodes are ordered by their first byte, and a node comes before those that it contains.
-//! Names are as the text has them, joined with dots to a *path*, because only the other files tell
-//! what they mean.
+//! *Invariants.* Nodes are ordered by their first byte, and a node comes before those that it
+//! contains. Names are as the text has them, joined with dots to a *path*, because only the other
+//! files tell what they mean.
 
 use alloy::primitives::Selector;
 use std::{collections::HashMap, ops::Range};
@@ -113,7 +113,8 @@ pub(super) enum Reason {
     Text(String),
     /// The path of a constant with such a message.
     Constant(String),
-    /// The path of a custom error. In a program, it is its name, or its signature if it has namesakes.
+    /// The path of a custom error. In a program, it is its name, or its signature if it has
+    /// namesakes.
     Named(String),
     /// The path of a custom error, and a string among its arguments.
     Labelled(String, String),

@@ -1,7 +1,7 @@
 //! Selects the files of a report, and names what it lacks of them.
 //!
-//! *Invariant.* A line that a gap may hide is undecided, or else left out and counted in one gap. So
-//! a gate can assume the worst.
+//! *Invariant.* A line that a gap may hide is undecided, or else left out and counted in one gap.
+//! So a gate can assume the worst.
 
 use super::{Coverage, CoverageReport, File, report::Counted};
 use crate::{

@@ -9,7 +9,11 @@ import { startNode, temporary } from '../node.mjs';
 import { compile, publicationOf } from './build.mjs';
 import { REMAPPINGS, shared, sourcesWith } from './namesakes.mjs';
 
-const SET = { file: join(import.meta.dirname, 'Main.sol'), solc: 'solc', created: ['src/Main.sol'] };
+const SET = {
+  file: join(import.meta.dirname, 'Main.sol'),
+  solc: 'solc',
+  created: ['src/Main.sol'],
+};
 const OPTIMIZED = { optimizer: { enabled: true } };
 const BUILDS = { plain: {}, optimizer: OPTIMIZED, viaIR: { ...OPTIMIZED, viaIR: true } };
 
@@ -75,7 +79,9 @@ for (const [build, settings] of Object.entries(BUILDS)) {
 
     // The first round calls nothing of `b`. Its operator, before line 18, could run anywhere.
     const { lines } = actual[0].files.find(({ path }) => path === 'lib/b/src/Lib.sol');
-    const notMissed = lines.filter(({ line, hits, undecided }) => line >= 18 && (hits || undecided));
+    const notMissed = lines.filter(
+      ({ line, hits, undecided }) => line >= 18 && (hits || undecided),
+    );
     assert.deepEqual([lines.length, notMissed], [27, []]);
   });
 }

@@ -239,6 +239,14 @@ test('no token gets a script, a test, another project or another file', FORGE, a
   assert.match((await node.command('publish')).stdout, /^Published 1 contract,/);
 });
 
+test('a contract that is too large to publish does not hold up the others', FORGE, async (t) => {
+  const cwd = await withForge(t, { 'src/A.sol': box('A'), 'src/B.sol': box('B', 2) });
+  edit(join(cwd, 'out/B.sol/B.json'), (json) => json.replace('"name":"amount"', `"name":"${'x'.repeat(9 << 20)}"`));
+  const node = await measuring(t, cwd);
+  const ending = { code: 1, stdout: /^Published 1 contract,/, stderr: /are not published: "B"/ };
+  await assert.rejects(node.command('publish'), ending);
+});
+
 test('the explorers’ routes tell proxies and creations, and names stay text', FORGE, async (t) => {
   const cwd = await withForge(t, { 'src/A.sol': box('A').replace('{', '{ constructor(uint256 first) { total = first; }') });
   edit(join(cwd, 'out/A.sol/A.json'), (json) => json.replace('{', '{"contractName": "A\\n\\u001b[31m",'));

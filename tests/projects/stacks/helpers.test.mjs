@@ -11,8 +11,14 @@ const SET = { file: join(import.meta.dirname, 'why/Helpers.sol'), solc: 'solc', 
 const OPTIMIZED = { optimizer: { enabled: true } };
 const BUILDS = { plain: {}, optimizer: OPTIMIZED, viaIR: { ...OPTIMIZED, viaIR: true } };
 const CAUSED = [
-  ...['overwrites', 'keeps', 'multiplies', 'returnsEarly'],
-  ...['chooses', 'decodes', 'catches', 'creates'],
+  'overwrites',
+  'keeps',
+  'multiplies',
+  'returnsEarly',
+  'chooses',
+  'decodes',
+  'catches',
+  'creates',
 ];
 const UNRELATED = ['ignores', 'decidesLater'];
 

@@ -33,8 +33,9 @@ async function command(url, ...args) {
 }
 
 /**
- * Adds the lists of several nodes. An item that one of them could not decide stays undecided, unless
- * another has seen it run. A node with `--skip-undecided` lacks such an item, and then so does the sum.
+ * Adds the lists of several nodes. An item that one of them could not decide stays undecided,
+ * unless another has seen it run. A node with `--skip-undecided` lacks such an item, and then so
+ * does the sum.
  */
 function sumOfItems(/** @type {Item[][]} */ lists) {
   const placeOf = (/** @type {Item} */ item) => JSON.stringify({ ...item, hits: undefined, undecided: undefined });
