@@ -163,7 +163,7 @@ pub(crate) enum Problem {
     #[error("`{0}` is not an account address; write 0x and 40 hex digits")]
     AccountAddress(String),
     #[error(
-        "`{0}` is not a time; write Unix seconds, a date such as 2026-11-22T10:00:00Z, or \"start\""
+        "`{0}` is not a time; write Unix seconds, a date that exists such as 2026-11-22T10:00:00Z, or \"start\""
     )]
     GenesisTime(String),
     #[error("`{0}` is not hex data; write 0x and at most 32 bytes")]

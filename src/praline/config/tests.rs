@@ -87,7 +87,7 @@ fn every_wrong_value_is_named_with_file_line_and_key() {
         ),
         (
             "[chain]\ngenesis_timestamp = \"now\"",
-            "lab.toml:14: `chain.genesis_timestamp`: `now` is not a time; write Unix seconds, a date such as 2026-11-22T10:00:00Z, or \"start\"",
+            "lab.toml:14: `chain.genesis_timestamp`: `now` is not a time; write Unix seconds, a date that exists such as 2026-11-22T10:00:00Z, or \"start\"",
         ),
         (
             "[chain]\ncoinbase = \"0x12\"",
