@@ -229,6 +229,8 @@ pub struct Status {
     pub branches: Option<u64>,
     /// The number of snapshots to which the chain can revert.
     pub snapshots: Option<u64>,
+    /// The chain's baseline, if it has one.
+    pub baseline: Option<Baseline>,
     /// Whether it has lost contact with a majority.
     #[serde(default)]
     pub isolated: bool,
@@ -240,6 +242,19 @@ pub struct Status {
     /// The settings that decide how much history the cluster keeps.
     #[serde(default)]
     pub history: Vec<HistoryWindow>,
+}
+
+/// A saved point to which a chain can return as often as wanted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct Baseline {
+    /// The number of its newest block.
+    pub block_number: u64,
+    /// The hash of that block.
+    pub block_hash: B256,
+    /// When it was saved, in Unix seconds.
+    pub saved_at: u64,
 }
 
 /// A setting in force that decides how much history a cluster keeps.

@@ -91,7 +91,7 @@ impl Replica {
         config.members.retain(|id, _| *id == inner.config.id);
         let (main, branch) = (inner.router.main.clone(), inner.shared.branch.as_ref());
         Ok(BranchPoint {
-            chain: Arc::new(chain.without_chaos()),
+            chain: Arc::new(chain.for_branch()),
             positions,
             archive: Arc::new(archive),
             config: Arc::new(config),

@@ -45,6 +45,11 @@ pub struct MemberSettings {
     pub limits: Arc<NodeLimits>,
     /// Whether the main chain allows for clients that remember an earlier one.
     pub keeps_wallets: bool,
+    /// The number of blocks that this member, as the leader, mines after the last transaction.
+    pub trailing_blocks: u64,
+    /// The reason for which this member saves no baseline, if there is one.
+    #[serde(skip)]
+    pub baseline_refusal: Option<String>,
     /// The indexes of the dev accounts that are locked on each new chain, and after each reset.
     pub locked_accounts: Vec<usize>,
     /// The history that this member keeps as the leader, if that is not the cluster's setting.
@@ -69,6 +74,8 @@ impl MemberSettings {
             reads: Reads::default(),
             limits: Arc::default(),
             keeps_wallets: false,
+            trailing_blocks: 0,
+            baseline_refusal: None,
             locked_accounts: Vec::new(),
             keep: None,
             chains: None,

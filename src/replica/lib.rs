@@ -13,6 +13,7 @@ pub mod api;
 mod applier;
 pub mod assemble;
 mod backend;
+pub mod baselines;
 pub mod branch;
 pub mod certificate;
 pub mod chains;

@@ -1,5 +1,6 @@
 #![allow(clippy::unwrap_used)]
 
+mod baselines;
 mod branch_limits;
 mod branches;
 mod chaos;
@@ -15,6 +16,7 @@ mod reset;
 mod siblings;
 mod slow_transactions;
 mod steps;
+mod trailing;
 mod waiting;
 mod work;
 

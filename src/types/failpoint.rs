@@ -111,6 +111,8 @@ pub enum Failpoint {
     OpenAfterDeletion,
     /// Lets pruning drop the outcome of a write while a repeat of it may still be on its way.
     OutcomesDroppedEarly,
+    /// Answers the restore of several baselines before the second chain is restored.
+    AnsweredBeforeSecondRestore,
 }
 
 /// Returns whether the failpoint is enabled.

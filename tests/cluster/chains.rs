@@ -3,6 +3,7 @@
 // Each test is one long scenario.
 #![allow(clippy::too_many_lines)]
 
+mod baselines;
 mod budgets;
 mod durability;
 mod foreign_ids;

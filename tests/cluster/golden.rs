@@ -30,6 +30,7 @@
 //! count as skipped.
 
 mod amsterdam;
+mod baseline;
 mod chains;
 mod fork;
 mod formats;

@@ -55,7 +55,7 @@ use std::sync::Arc;
 
 pub use build::{BlockRules, BuiltBlock, Payload, PayloadAttributes};
 pub use cheats::{
-    finality, pruning,
+    baseline, finality, pruning,
     rewind::{LaterCheats, REORG_DEPTH_MAX, RewindError},
     settings,
     snapshot::{DROP_SNAPSHOTS, SNAPSHOTS_MAX},
@@ -105,6 +105,8 @@ pub struct Chain {
     expected: Option<Arc<std::collections::BTreeMap<u64, state::State>>>,
     /// A cache that all versions and branches of the chain share. No result depends on it.
     slot_changes: Arc<block::SlotChangeCache>,
+    /// See [`Chain::blocks_since_transactions`]. It is not stored, and no entry depends on it.
+    last_busy_block: Option<u64>,
     kv_entries: kv::KvEntries,
     tokens: tokens::Tokens,
     startup: startup::Startup,
@@ -134,6 +136,18 @@ pub struct Head {
 }
 
 impl Chain {
+    /// Returns the chain as a branch begins: without chaos URLs and their transactions, without a
+    /// baseline, and with no trailing blocks to come.
+    #[must_use]
+    pub fn for_branch(&self) -> Self {
+        let mut chain = self.clone();
+        chain.appendix.chaos = chaos::Chaos::default();
+        chain.drop_orphans();
+        chain.drop_baseline();
+        chain.last_busy_block = None;
+        chain
+    }
+
     /// Builds a new chain, and the changes that its genesis block makes in an empty archive.
     pub fn genesis(spec: Arc<spec::ChainSpec>) -> (Self, archive::StateChanges) {
         let (block, state, diff) = spec::genesis::genesis(&spec);
@@ -156,6 +170,7 @@ impl Chain {
             sessions: session::Sessions::default(),
             expected: None,
             slot_changes: Arc::default(),
+            last_busy_block: None,
             kv_entries: kv::KvEntries::default(),
             tokens: tokens::Tokens::default(),
             startup: startup::Startup::default(),

@@ -14,6 +14,7 @@
 //! effect are refused, or accepted with a warning.
 
 mod backup;
+mod baseline;
 mod browser;
 mod chain;
 mod client;
@@ -91,6 +92,8 @@ enum CliError {
     Request(#[from] client::RequestError),
     #[error(transparent)]
     Snapshot(#[from] snapshot::SnapshotError),
+    #[error(transparent)]
+    Baseline(#[from] baseline::BaselineError),
     #[error(transparent)]
     Publish(#[from] publish::PublishError),
     #[error(transparent)]
@@ -304,6 +307,7 @@ fn run(task: Task, printer: &Printer) -> Result<(), CliError> {
         Command::Gateway(flags) => gateway::run(&flags, printer),
         Command::Health => health::run(printer),
         Command::Member(member) => member::run(member, printer),
+        Command::Baseline(action) => baseline::run(&action, printer),
         Command::Snapshot(action) => snapshot::run(&action, printer),
         Command::Publish(flags) => publish::run(&flags, printer),
         Command::Coverage(flags) => coverage::run(&flags, printer),

@@ -2,7 +2,9 @@
 
 use super::{
     CliError,
-    flags::{ChainAction, Command, ForkAction, OneNode, SnapshotAction, TokenAction},
+    flags::{
+        BaselineAction, ChainAction, Command, ForkAction, OneNode, SnapshotAction, TokenAction,
+    },
     start,
     status::{configured_members, request_status},
 };
@@ -57,6 +59,12 @@ fn node_of(command: &mut Command) -> Option<&mut OneNode> {
         Command::Publish(flags) => &mut flags.node,
         Command::Trace(flags) => &mut flags.node,
         Command::Chain(ChainAction::List { node } | ChainAction::Delete { node, .. })
+        | Command::Baseline(
+            BaselineAction::Save { node, .. }
+            | BaselineAction::Restore { node }
+            | BaselineAction::Show { node }
+            | BaselineAction::Drop { node },
+        )
         | Command::Snapshot(SnapshotAction::List { node } | SnapshotAction::Drop { node, .. })
         | Command::Token(
             TokenAction::Create { node, .. }

@@ -402,6 +402,8 @@ fn table(rows: &[Row]) -> String {
     }
     let responses = rows.iter().filter_map(|row| row.response.as_ref().ok());
     if let Some(newest) = responses.max_by_key(|status| status.applied_index) {
+        let baseline = newest.baseline.as_ref().map(super::baseline::describe);
+        notes.extend(baseline.map(|text| format!("baseline: {text}")));
         notes.extend(newest.history.iter().map(history_text));
     }
     let mut lines = vec![super::table::aligned(&cells)];
@@ -518,7 +520,7 @@ fn as_json(rows: &[Row]) -> Value {
                 "disk": status.disk, "firstBlock": status.first_block,
                 "branches": status.branches, "snapshots": status.snapshots,
                 "isolated": status.isolated, "warnings": status.warnings, "chains": status.chains,
-                "history": status.history,
+                "history": status.history, "baseline": status.baseline,
             }),
             Err(reason) => {
                 json!({ "node": row.name, "url": row.url, "up": false, "reason": reason })

@@ -127,6 +127,7 @@ pub(super) struct MiningSection {
     pub(super) price_bump_percent: Option<Number<0, 1000>>,
     pub(super) slots_in_an_epoch: Option<Number>,
     pub(super) share_timestamps: bool,
+    pub(super) trailing_blocks: Option<Number<0, 1000>>,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]

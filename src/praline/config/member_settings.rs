@@ -49,6 +49,8 @@ impl Config {
             reads: self.cluster.reads,
             limits: self.server.node_limits(),
             keeps_wallets: self.cluster.keep_wallets,
+            trailing_blocks: self.trailing_blocks,
+            baseline_refusal: None,
             locked_accounts: self.locked_accounts.clone(),
             keep: None,
             chains: Some(chains),

@@ -188,6 +188,8 @@ pub(crate) struct Config {
     pub(crate) measures: Measures,
     /// The named chains, and the networks that they may fork.
     pub(crate) chains: ChainsConfig,
+    /// The number of empty blocks after the last transaction.
+    trailing_blocks: u64,
     /// The indexes of the dev accounts that `--lock` locks.
     pub(crate) locked_accounts: Vec<usize>,
     /// The addresses without keys that `accounts.funded` and `[[account]]` name.

@@ -54,6 +54,7 @@ const OWNERS: &[(&str, Owner, &str)] = &[
     ("chain", COPIED, "network_id"),
     ("chain", COMPARED, "any_chain_id geth_limits"),
     ("chain", PRIVATE, "lock_accounts"),
+    ("mining", COMPARED, "trailing_blocks"),
     ("mining", Owner::Log, "*"),
     ("accounts", Owner::Log, "*"),
     ("account", Owner::Log, "*"),

@@ -90,6 +90,7 @@ pub(super) fn resolve(
         measures,
         local,
         chains,
+        trailing_blocks: number(file.mining.trailing_blocks).unwrap_or_default(),
         locked_accounts,
         funded: resolved.funded,
         own_keys,

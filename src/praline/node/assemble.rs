@@ -64,6 +64,8 @@ pub(crate) struct Process<'a> {
     pub(crate) networks: &'a BTreeMap<String, Arc<dyn Upstream>>,
     /// The reason for which the members create no named chains, if there is one.
     pub(crate) chains_refusal: Option<&'a str>,
+    /// The same for baselines.
+    pub(crate) baseline_refusal: Option<&'a str>,
     /// The members that share their work.
     pub(crate) siblings: &'a Siblings,
 }
@@ -156,6 +158,7 @@ fn settings_at(
     process: Process<'_>,
 ) -> MemberSettings {
     let mut settings = config.member_settings(member);
+    settings.baseline_refusal = process.baseline_refusal.map(str::to_owned);
     if let Some(chains) = &mut settings.chains {
         chains.is_store_in_memory = data.path().is_none();
         chains.refusal = process.chains_refusal.map(str::to_owned);

@@ -63,6 +63,7 @@ pub(super) struct Shared {
     pub(super) upstream: Arc<dyn Upstream>,
     pub(super) networks: BTreeMap<String, Arc<dyn Upstream>>,
     pub(super) chains_refusal: Option<String>,
+    pub(super) baseline_refusal: Option<String>,
     pub(super) printer: Printer,
     pub(super) output: Output,
     pub(super) reporter: super::watch::SharedReporter,
@@ -94,6 +95,7 @@ impl Shared {
             upstream: &self.upstream,
             networks: &self.networks,
             chains_refusal: self.chains_refusal.as_deref(),
+            baseline_refusal: self.baseline_refusal.as_deref(),
             siblings: &self.siblings,
         };
         let (id, place) = (slot.member, (slot.data, self.cluster));

@@ -342,6 +342,11 @@ impl Chains {
         Ok(names)
     }
 
+    /// Returns the names of the chains in the config and in `--chains`, in order.
+    pub fn configured(&self) -> Vec<String> {
+        self.settings().configured.keys().cloned().collect()
+    }
+
     /// Describes a chain without waking it. This reads the store.
     pub fn summary(&self, name: &str) -> Result<ChainSummary, ChainError> {
         let (number, listing) = self.find(name)?;

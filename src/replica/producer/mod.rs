@@ -69,6 +69,7 @@ pub(super) fn start(
         shared,
         limits: Arc::clone(&config.limits),
         keeps_wallets: config.keeps_wallets,
+        baseline_refusal: config.baseline_refusal.clone(),
         build_ms: config.timeout_ms / BUILD_SHARE,
         pace,
     };

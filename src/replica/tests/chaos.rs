@@ -72,6 +72,24 @@ async fn a_block_has_its_reorg_before_the_response_whoever_leads() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_reorg_stops_at_the_baseline() {
+    let (cluster, journal) = with_reorgs().await;
+    let node = cluster.node(2);
+    node.write(mine(3)).await.unwrap();
+    let save = Extension::Baseline(praline_chain::baseline::BaselineChange::Save {
+        replaces: false,
+        is_along: false,
+    });
+    node.submit(save.into(), None).await.unwrap();
+    let saved = node.local().baseline().unwrap();
+
+    node.write(mine(4)).await.unwrap();
+    assert_eq!(*journal.0.lock(), [1, 2, 3, 4, 5, 6, 7]);
+    assert_eq!(node.local().baseline(), Some(saved));
+    assert_eq!(node.local().recent_hash(3), saved.hash);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_new_leader_mines_a_delayed_transaction_before_the_response() {
     let (cluster, journal) = with_reorgs().await;
     let (write, blocks) = (Box::new(raw(&cluster, 0, 0)), Some(1));

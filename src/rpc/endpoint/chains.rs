@@ -82,13 +82,14 @@ pub(super) fn naming_idle_chains(error: RpcError, context: &Context, caller: &Ca
     ))
 }
 
-/// Refuses a method that a token for some chains does not reach at this URL. The `chain_` methods check their names.
+/// Refuses a method that a token for some chains does not reach at this URL. The methods for
+/// several chains check each one themselves.
 pub(super) fn check_scope(
     method: &str,
     context: &Context,
     caller: &Caller,
 ) -> Result<(), RpcError> {
-    if caller.scope().is_none() || method.starts_with("chain_") {
+    if caller.scope().is_none() || method.starts_with("chain_") || method.starts_with("baseline_") {
         return Ok(());
     }
     caller.check_chain(

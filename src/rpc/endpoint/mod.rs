@@ -3,6 +3,7 @@
 //! ```text
 //! urls               the endpoints of a chain: its own, and those of its branches/ and chaos/ URLs
 //! chains             named chains, each with such endpoints
+//! baselines          the saved points of a chain and of the configured chains
 //! layer              the hooks; rpc_fault and chaos/ implement them
 //! dispatch, batch    turn a message into its response
 //! relay              calls about the URLs of other members
@@ -12,6 +13,7 @@
 //! *Invariants.* All transports reach methods through an [`Endpoint`]. A plain URL has no layer, unless its node allows
 //! faults.
 
+mod baselines;
 mod batch;
 pub(crate) mod branches;
 pub(crate) mod chains;

@@ -1,6 +1,6 @@
 //! Lists all methods: those of a chain, and those that create and delete endpoints.
 
-use super::{branches, chains, chaos, relay};
+use super::{baselines, branches, chains, chaos, relay};
 use crate::{
     context::call::{Call, RpcResult},
     methods::{
@@ -16,6 +16,7 @@ const METHODS: &[Method] = methods![
 ];
 
 static TABLES: &[&[Method]] = &[
+    baselines::METHODS,
     branches::methods::METHODS,
     chains::METHODS,
     chaos::methods::METHODS,

@@ -11,7 +11,7 @@ pub(crate) mod forked;
 pub(crate) mod table;
 mod wallet;
 
-pub(crate) use cluster::status::status_json;
+pub(crate) use cluster::status::{baseline_fields, status_json};
 pub(crate) use dev::parse_dump;
 pub(crate) use eth::filters::{find as find_logs, remove_drained_filter};
 

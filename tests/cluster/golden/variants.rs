@@ -8,6 +8,7 @@ use alloy::hex;
 use praline_chain::{
     appendix::identity::Identity,
     archive::ContractsChange,
+    baseline::BaselineChange,
     catalogue::CatalogueChange,
     chaos::ChaosStep,
     command::{
@@ -66,6 +67,7 @@ fn problems<T: Serialize + DeserializeOwned + Debug + PartialEq>() -> Vec<String
 fn every_variant_keeps_its_bytes() {
     let problems = [
         problems::<AccountChange>(),
+        problems::<BaselineChange>(),
         problems::<Body>(),
         problems::<CatalogueChange>(),
         problems::<ChaosStep>(),

@@ -122,7 +122,8 @@ impl Chain {
     /// Returns the write that gives a chain without blocks the genesis block that Hardhat would create now.
     pub fn renewed_genesis(&self, now_ms: u64) -> Option<Write> {
         let mut header = self.head.header.clone();
-        if self.fork.is_some() || header.number != self.spec.genesis.number {
+        let is_kept = self.fork.is_some() || self.baseline().is_some();
+        if is_kept || header.number != self.spec.genesis.number {
             return None;
         }
         if !self.spec.dev.clock_from_genesis {

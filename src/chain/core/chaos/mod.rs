@@ -162,15 +162,6 @@ impl Chain {
         })
     }
 
-    /// Returns the chain without its URLs and their transactions, as a branch begins.
-    #[must_use]
-    pub fn without_chaos(&self) -> Self {
-        let mut chain = self.clone();
-        chain.appendix.chaos = Chaos::default();
-        chain.drop_orphans();
-        chain
-    }
-
     /// Drops the delayed transactions of URLs that have ended. A snapshot may still hold some.
     pub(crate) fn drop_orphans(&mut self) {
         let chaos = &self.appendix.chaos;

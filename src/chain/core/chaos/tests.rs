@@ -87,7 +87,7 @@ fn a_revert_restores_the_delayed_transactions_of_urls_that_live() {
     node.cheat(Cheat::Snapshot);
     node.cheat(Cheat::Snapshot);
     delay(&mut node, 1, 5);
-    assert_eq!(node.chain.without_chaos().pool().bytes(), 0);
+    assert_eq!(node.chain.for_branch().pool().bytes(), 0);
     node.cheat(Cheat::Revert { id: 2 });
     assert_eq!(free_nonce(&node), 1);
     apply(&mut node, Extension::Chaos(ChaosStep::End(URL)));

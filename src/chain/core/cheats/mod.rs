@@ -1,5 +1,6 @@
 //! Checks cheats and applies them to the chain.
 
+pub mod baseline;
 mod earlier;
 mod empty_blocks;
 pub mod finality;
@@ -14,7 +15,7 @@ pub(crate) mod time;
 
 use crate::{
     ApplyError, Chain, Rejection,
-    archive::{RevertPoint, StateChanges},
+    archive::StateChanges,
     block::EXTRA_DATA_BYTES_MAX,
     command::{Cheat, Outcome},
     history::History,
@@ -22,7 +23,6 @@ use crate::{
 };
 use alloy::primitives::{Address, KECCAK256_EMPTY};
 use rewind::LaterCheats;
-use snapshot::{NextBlock, Snapshot};
 
 impl Chain {
     /// Checks that the cheat can be applied to this chain. The leader calls this before it proposes the cheat.
@@ -143,10 +143,10 @@ impl Chain {
                 halted,
             } => self.set_finality(*slots_in_an_epoch, *halted),
             Cheat::Snapshot => {
-                self.snapshots.make_room();
-                return Ok(self.take_snapshot());
+                self.make_room_for_snapshot();
+                return Ok(self.take_clients_snapshot());
             }
-            Cheat::FurtherSnapshot => return Ok(self.take_snapshot()),
+            Cheat::FurtherSnapshot => return Ok(self.take_clients_snapshot()),
             Cheat::Revert { id } => return self.revert(*id, history, changes),
             Cheat::SetBalance { .. }
             | Cheat::AddBalance { .. }
@@ -164,58 +164,6 @@ impl Chain {
             _ => return Ok(self.change_settings(cheat)),
         }
         Ok(Outcome::Done)
-    }
-
-    fn take_snapshot(&mut self) -> Outcome {
-        let snapshot = Snapshot {
-            head: self.head.clone(),
-            hashes: self.hashes.clone(),
-            state: Some(self.state.clone()),
-            pool: self.pool.clone(),
-            next_block: NextBlock::of(&self.settings),
-            version: self.version,
-        };
-        let key = self.snapshots.take(snapshot);
-        Outcome::Snapshot(self.appendix.snapshot_ids.id_of(key))
-    }
-
-    fn revert(
-        &mut self,
-        id: u64,
-        history: &dyn History,
-        changes: &mut StateChanges,
-    ) -> Result<Outcome, ApplyError> {
-        let Some(mut snapshot) = self.snapshots.revert(self.appendix.snapshot_ids.key_of(id))
-        else {
-            return Ok(Outcome::Flag(false));
-        };
-        let state = if let Some(state) = snapshot.state {
-            state
-        } else {
-            let state = history.snapshot_state(&self.state, self.version - 1, snapshot.version)?;
-            snapshot.pool.follow_all(&state);
-            state
-        };
-        changes.revert = Some(RevertPoint {
-            block_number: snapshot.head.header.number,
-            version: snapshot.version,
-        });
-        changes.add_later_facts(&self.state, snapshot.version);
-        self.restore_block_gas_limit(id);
-        if self.appendix.habits.reuses_snapshot_ids {
-            self.reuse_snapshot_id(id);
-        }
-        self.head = snapshot.head;
-        self.hashes = snapshot.hashes;
-        self.state = state.informed_by(&self.state);
-        self.state.settle();
-        // The price bump is a setting, which a revert leaves alone.
-        let price_bump = self.pool.changed_price_bump;
-        self.pool = snapshot.pool;
-        self.pool.changed_price_bump = price_bump;
-        self.drop_orphans();
-        snapshot.next_block.restore(&mut self.settings);
-        Ok(Outcome::Flag(true))
     }
 
     fn change_state(

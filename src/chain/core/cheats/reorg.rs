@@ -4,6 +4,14 @@ use super::{rewind::LaterCheats, snapshot::NextBlock};
 use crate::{ApplyError, Chain, archive::StateChanges, block::ProposedBlock, history::History};
 
 impl Chain {
+    /// Returns whether a cheat has set something for the next block alone.
+    pub fn has_next_block_settings(&self) -> bool {
+        let settings = &self.settings;
+        settings.next_block_timestamp.is_some()
+            || settings.next_base_fee.is_some()
+            || settings.next_prev_randao.is_some()
+    }
+
     /// Removes the settings for the next block, which the blocks of a reorg must not use.
     pub fn clear_next_block(&mut self) {
         let settings = &mut self.settings;

@@ -10,7 +10,15 @@
 //! restores the clock's *offset*, not its time: the clock then shows the time as if nothing had happened.
 
 use super::settings::Settings;
-use crate::{Head, Rejection, persistent::take_above, pool::Pool, state::State};
+use crate::{
+    ApplyError, Head, Rejection,
+    archive::{RevertPoint, StateChanges, StoreError},
+    command::Outcome,
+    history::History,
+    persistent::take_above,
+    pool::Pool,
+    state::State,
+};
 use alloy::primitives::{Address, B256};
 use std::sync::Arc;
 
@@ -19,7 +27,7 @@ use std::sync::Arc;
 pub const SNAPSHOTS_MAX: usize = 16_384;
 
 /// The number of blocks, and of snapshots, that may follow a recent snapshot.
-const RECENT_MAX: u64 = 16;
+const RECENT_MAX: usize = 16;
 
 /// The advice in each refusal of a snapshot.
 pub const DROP_SNAPSHOTS: &str = "drop old ones with `evm_dropSnapshot(ID, {\"before\": true})` or `praline snapshot drop ID --before`";
@@ -94,21 +102,12 @@ impl Snapshots {
     }
 
     /// Adds a snapshot and returns its id.
-    pub(super) fn take(&mut self, snapshot: Snapshot) -> u64 {
+    fn take(&mut self, snapshot: Snapshot) -> u64 {
         let id = self.next_id;
         self.next_id += 1;
         self.pool_bytes += pool_size(&snapshot.pool);
         self.live.insert(id, snapshot);
         id
-    }
-
-    /// Evicts the oldest snapshot if a plain `Cheat::Snapshot` would exceed the limit.
-    pub(super) fn make_room(&mut self) {
-        if self.live.len() >= SNAPSHOTS_MAX
-            && let Some(oldest) = self.live.get_min().map(|(id, _)| *id)
-        {
-            self.remove(oldest);
-        }
     }
 
     /// Removes the snapshots that were taken after a version of the chain.
@@ -133,16 +132,14 @@ impl Snapshots {
         }
     }
 
-    /// Removes a snapshot and all later ones, and returns it.
-    pub(crate) fn revert(&mut self, id: u64) -> Option<Snapshot> {
-        let snapshot = self.remove(id)?;
-        for (_, later) in take_above(&mut self.live, id) {
+    /// Removes the snapshots with a higher key.
+    fn remove_above(&mut self, key: u64) {
+        for (_, later) in take_above(&mut self.live, key) {
             self.pool_bytes -= pool_size(&later.pool);
         }
-        Some(snapshot)
     }
 
-    fn remove(&mut self, id: u64) -> Option<Snapshot> {
+    pub(super) fn remove(&mut self, id: u64) -> Option<Snapshot> {
         let snapshot = self.live.remove(&id)?;
         self.pool_bytes -= pool_size(&snapshot.pool);
         Some(snapshot)
@@ -157,29 +154,120 @@ fn pool_size(pool: &Pool) -> usize {
 }
 
 impl crate::Chain {
-    /// Returns the snapshot that clients know by this id.
-    pub(super) fn snapshot(&self, id: u64) -> Option<&Snapshot> {
-        self.snapshots
-            .live
-            .get(&self.appendix.snapshot_ids.key_of(id))
+    /// Returns the key of the snapshot that clients know by this id, if that exists.
+    pub(crate) fn snapshot_key(&self, id: u64) -> Option<u64> {
+        let key = self.appendix.snapshot_ids.key_of(id);
+        (self.snapshots.live.contains_key(&key) && Some(key) != self.baseline_key()).then_some(key)
     }
 
-    /// Returns whether a revert to a snapshot has little to remove, as after a usual test.
-    pub(crate) fn is_recent_snapshot(&self, id: u64) -> bool {
-        let key = self.appendix.snapshot_ids.key_of(id);
-        self.snapshots.live.get(&key).is_some_and(|snapshot| {
-            let blocks = self
-                .head
-                .header
-                .number
-                .abs_diff(snapshot.head.header.number);
+    pub(super) fn snapshot(&self, id: u64) -> Option<&Snapshot> {
+        self.snapshots.live.get(&self.snapshot_key(id)?)
+    }
+
+    /// Returns the snapshots that clients know, with their keys.
+    fn clients_snapshots(&self) -> impl Iterator<Item = (u64, &Snapshot)> {
+        let live = self.snapshots.live.iter();
+        live.map(|(key, snapshot)| (*key, snapshot))
+            .filter(|(key, _)| Some(*key) != self.baseline_key())
+    }
+
+    /// Adds a snapshot of the chain, and returns its key.
+    pub(super) fn take_snapshot(&mut self) -> u64 {
+        self.snapshots.take(Snapshot {
+            head: self.head.clone(),
+            hashes: self.hashes.clone(),
+            state: Some(self.state.clone()),
+            pool: self.pool.clone(),
+            next_block: NextBlock::of(&self.settings),
+            version: self.version,
+        })
+    }
+
+    pub(super) fn take_clients_snapshot(&mut self) -> Outcome {
+        let key = self.take_snapshot();
+        Outcome::Snapshot(self.appendix.snapshot_ids.id_of(key))
+    }
+
+    /// Evicts the oldest snapshot if a plain `Cheat::Snapshot` would exceed the limit.
+    pub(super) fn make_room_for_snapshot(&mut self) {
+        let oldest = self.clients_snapshots().next().map(|(key, _)| key);
+        if self.snapshot_count() >= SNAPSHOTS_MAX
+            && let Some(oldest) = oldest
+        {
+            self.snapshots.remove(oldest);
+        }
+    }
+
+    pub(super) fn revert(
+        &mut self,
+        id: u64,
+        history: &dyn History,
+        changes: &mut StateChanges,
+    ) -> Result<Outcome, ApplyError> {
+        let Some(key) = self.snapshot_key(id) else {
+            return Ok(Outcome::Flag(false));
+        };
+        self.return_to_snapshot(key, history, changes)?;
+        self.snapshots.remove(key);
+        self.restore_block_gas_limit(id);
+        if self.appendix.habits.reuses_snapshot_ids {
+            self.reuse_snapshot_id(id);
+        }
+        Ok(Outcome::Flag(true))
+    }
+
+    /// Restores a snapshot, and removes the later ones. The snapshot itself stays, with its state
+    /// in memory.
+    pub(super) fn return_to_snapshot(
+        &mut self,
+        key: u64,
+        history: &dyn History,
+        changes: &mut StateChanges,
+    ) -> Result<RevertPoint, ApplyError> {
+        self.snapshots.remove_above(key);
+        let kept = self.snapshots.live.get_mut(&key).ok_or(StoreError::Stale)?;
+        let state = if let Some(state) = &kept.state {
+            state.clone()
+        } else {
+            let state = history.snapshot_state(&self.state, self.version - 1, kept.version)?;
+            kept.pool.follow_all(&state);
+            kept.state.insert(state).clone()
+        };
+        let snapshot = kept.clone();
+
+        let point = RevertPoint {
+            block_number: snapshot.head.header.number,
+            version: snapshot.version,
+        };
+        changes.revert = Some(point);
+        changes.add_later_facts(&self.state, snapshot.version);
+        self.head = snapshot.head;
+        self.hashes = snapshot.hashes;
+        self.state = state.informed_by(&self.state);
+        self.state.settle();
+        // The price bump is a setting, which a revert leaves alone.
+        let price_bump = self.pool.changed_price_bump;
+        self.pool = snapshot.pool;
+        self.pool.changed_price_bump = price_bump;
+        self.drop_orphans();
+        snapshot.next_block.restore(&mut self.settings);
+        self.last_busy_block = None;
+        Ok(point)
+    }
+
+    /// Returns whether a return to a snapshot has little to remove, as after a usual test.
+    pub(crate) fn is_recent_snapshot(&self, key: u64) -> bool {
+        let live = &self.snapshots.live;
+        live.get(&key).is_some_and(|snapshot| {
+            let blocks = (self.head.header.number).abs_diff(snapshot.head.header.number);
             snapshot.state.is_some()
-                && blocks.max(self.snapshots.next_id.abs_diff(key)) <= RECENT_MAX
+                && blocks <= RECENT_MAX as u64
+                && live.range(key..).nth(RECENT_MAX).is_none()
         })
     }
 
     /// Checks that a snapshot with the current pool fits into the checkpoints.
-    pub(super) fn check_snapshot_room(&self, limit: crate::limits::Limit) -> Result<(), Rejection> {
+    pub fn check_snapshot_room(&self, limit: crate::limits::Limit) -> Result<(), Rejection> {
         if pool_size(&self.pool) == 0 {
             return Ok(());
         }
@@ -194,22 +282,24 @@ impl crate::Chain {
         // Snapshots of an older version are then written once more, and never again.
         self.appendix.separate_snapshots = true;
         let [first, last] = [first, last].map(|id| self.appendix.snapshot_ids.key_of(id));
-        let ids = self.snapshots.live.range(first..).map(|(id, _)| *id);
-        for id in ids.take_while(|id| *id <= last).collect::<Vec<_>>() {
-            self.snapshots.remove(id);
+        let keys = self.snapshots.live.range(first..).map(|(key, _)| *key);
+        for key in keys.take_while(|key| *key <= last).collect::<Vec<_>>() {
+            if Some(key) != self.baseline_key() {
+                self.snapshots.remove(key);
+            }
         }
     }
 
     /// Returns the number of snapshots to which a revert is possible.
     pub fn snapshot_count(&self) -> usize {
-        self.snapshots.live.len()
+        self.snapshots.live.len() - usize::from(self.baseline().is_some())
     }
 
     /// Returns the snapshots to which a revert is possible: id, and number and hash of the newest block.
     pub fn live_snapshots(&self) -> impl Iterator<Item = (u64, u64, B256)> + '_ {
-        let live = self.snapshots.live.iter();
         let ids = &self.appendix.snapshot_ids;
-        live.map(|(key, Snapshot { head, .. })| (ids.id_of(*key), head.header.number, head.hash))
+        self.clients_snapshots()
+            .map(|(key, Snapshot { head, .. })| (ids.id_of(key), head.header.number, head.hash))
     }
 }
 

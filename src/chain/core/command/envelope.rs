@@ -8,6 +8,7 @@ use crate::{
     Applied, ApplyError, BlockRules, Chain, Rejection,
     appendix::identity::Identity,
     archive::{ContractsChange, StateChanges},
+    baseline::BaselineChange,
     block::ProposedBlock,
     catalogue::CatalogueChange,
     chaos::ChaosStep,
@@ -116,6 +117,8 @@ pub enum Extension {
     KeepEarlierTime(u64),
     /// Makes the token with this name valid again after a restore has suspended it.
     ResumeToken(String),
+    /// Saves, restores or drops the baseline.
+    Baseline(BaselineChange),
 }
 
 /// The payload of a log entry. Without an extension it has exactly the bytes of its [`Entry`].
@@ -209,6 +212,7 @@ impl Chain {
             Extension::Catalogue(change) => self.check_catalogue(change),
             Extension::Policy(change) => self.check_policy(change),
             Extension::ResumeToken(name) => self.tokens.check_exists(name),
+            Extension::Baseline(change) => self.check_baseline(*change),
             Extension::Refresh(refresh) | Extension::RefreshOnward(refresh) => {
                 self.try_refresh(refresh).map(drop)
             }
@@ -239,10 +243,12 @@ impl Chain {
 
     /// Returns whether applying an envelope to this chain may take more than some milliseconds.
     pub fn takes_long(&self, envelope: &Envelope) -> bool {
-        match (&envelope.entry.body, &envelope.extension) {
-            (Body::Cheat(Cheat::Revert { id }), None) => !self.is_recent_snapshot(*id),
-            _ => envelope.is_long(),
-        }
+        let snapshot = match (&envelope.entry.body, &envelope.extension) {
+            (Body::Cheat(Cheat::Revert { id }), None) => self.snapshot_key(*id),
+            (_, Some(Extension::Baseline(BaselineChange::Restore))) => self.baseline_key(),
+            _ => return envelope.is_long(),
+        };
+        snapshot.is_some_and(|key| !self.is_recent_snapshot(key))
     }
 
     /// Puts transactions in the place of pooled ones, and returns the hashes of those that fit.
@@ -331,6 +337,7 @@ impl Chain {
             Extension::ResumeToken(name) => {
                 Arc::make_mut(&mut chain.appendix.suspended_tokens).remove(name);
             }
+            Extension::Baseline(change) => chain.apply_baseline(*change, history, changes)?,
             Extension::LoadsKeepSnapshots => chain.appendix.loads_keep_snapshots = true,
             Extension::SeparateSnapshots => chain.appendix.separate_snapshots = true,
             Extension::DropSnapshots { first, last } => chain.drop_snapshots(*first, *last),

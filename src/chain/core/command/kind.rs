@@ -10,7 +10,10 @@ use super::{
     Action, Cheat, Command, Extension, Intent, Requirement, Rule, Write,
     protocol::{NONE, of_habits, of_load, of_rule, since},
 };
-use crate::{archive::ContractsChange, catalogue::CatalogueChange, chaos::ChaosStep};
+use crate::{
+    archive::ContractsChange, baseline::BaselineChange, catalogue::CatalogueChange,
+    chaos::ChaosStep,
+};
 
 /// The number of small changes that take some milliseconds.
 const MANY_CHANGES: usize = 64;
@@ -118,6 +121,7 @@ impl Command {
 
 /// The start of a row for a kind that every admitted member knows.
 const KNOWN: Kind = Kind::new(NONE);
+const BASELINE: Kind = Kind::since(8, "keep a baseline").long();
 
 impl Extension {
     pub(super) fn kind(&self) -> Kind {
@@ -156,6 +160,8 @@ impl Extension {
             Self::SetHabits(habits) | Self::AdoptHabits(habits, _) => Kind::new(of_habits(*habits)),
             Self::Replacements(_) => KNOWN.adds().leaders_own(),
             Self::ResumeToken(_) => Kind::since(8, "resume a token"),
+            Self::Baseline(BaselineChange::Save { .. }) => BASELINE.adds(),
+            Self::Baseline(BaselineChange::Restore | BaselineChange::Drop) => BASELINE.frees(),
         }
     }
 }

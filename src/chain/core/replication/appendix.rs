@@ -77,6 +77,9 @@ pub struct Appendix {
     /// The names of the tokens that a restore has suspended.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) suspended_tokens: Arc<BTreeSet<String>>,
+    /// The saved point to which clients return the chain.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) baseline: Option<Arc<crate::baseline::Baseline>>,
 }
 
 impl crate::Chain {

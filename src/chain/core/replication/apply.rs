@@ -127,6 +127,9 @@ impl Chain {
         {
             next.revert_horizon(point, history)?;
         }
+        if changes.revert.is_some() {
+            next.last_busy_block = None;
+        }
         changes.version = next.version;
         let answers = next.record_outcomes(entry, &outcome);
         next.follow_logged_habits();
@@ -390,6 +393,9 @@ impl Chain {
         proposed_at_ms: u64,
     ) -> Result<(), StateError> {
         let block = &built.block;
+        if !block.transactions.is_empty() && !built.imported && !self.lacks_replay() {
+            self.last_busy_block = Some(block.header.number);
+        }
         // The leader builds the blocks of an entry before there is one, and their times follow the clock, too.
         self.start_clock(proposed_at_ms);
         self.version += 1;
@@ -417,6 +423,12 @@ impl Chain {
         settings.next_base_fee = None;
         settings.next_prev_randao = None;
         Ok(())
+    }
+
+    /// Returns how many blocks follow the newest one that was mined with transactions. It is `None`
+    /// if the chain has gone back since, or if this process has not seen such a block.
+    pub fn blocks_since_transactions(&self) -> Option<u64> {
+        self.head.header.number.checked_sub(self.last_busy_block?)
     }
 
     /// Makes a block that follows the head the new head, without changing the state.

@@ -251,6 +251,9 @@ pub fn without_plain_keys(checkpoint: &[u8]) -> Result<Vec<u8>, CheckpointError>
     wire.settings.keyring = wire.settings.keyring.encrypted();
     wire.appendix.policy = Arc::new(wire.appendix.policy.for_backup());
     wire.appendix.adopted = None;
+    if let Some(baseline) = &mut wire.appendix.baseline {
+        Arc::make_mut(baseline).encrypt_keys();
+    }
     encode(&wire, fork.as_ref()).map_err(malformed)
 }
 
@@ -337,6 +340,7 @@ impl Chain {
             sessions,
             expected: None,
             slot_changes: Arc::default(),
+            last_busy_block: None,
             tokens: wire.tokens,
             appendix: wire.appendix,
             kv_entries: values.into_iter().collect(),

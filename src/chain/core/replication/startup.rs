@@ -18,7 +18,7 @@ use crate::{
     history::History,
     state::StateRead as _,
 };
-use alloy::primitives::{Address, B256};
+use alloy::primitives::{Address, B256, U256};
 use praline_types::{MemberId, RequestId};
 use serde::{Deserialize, Serialize};
 
@@ -250,7 +250,20 @@ impl Chain {
         history: &dyn History,
         changes: &mut StateChanges,
     ) -> Result<(), ApplyError> {
-        for cheat in change.cheats.iter().cloned().chain(self.funding(change)) {
+        self.configure_baseline(change, history)?;
+        let funding = self.funding(change.funded.iter().copied());
+        let cheats = change.cheats.iter().cloned().chain(funding);
+        self.apply_config_cheats(cheats, history, changes)
+    }
+
+    /// Applies those cheats of a changed config that the chain accepts.
+    pub(crate) fn apply_config_cheats(
+        &mut self,
+        cheats: impl IntoIterator<Item = Cheat>,
+        history: &dyn History,
+        changes: &mut StateChanges,
+    ) -> Result<(), ApplyError> {
+        for cheat in cheats {
             // A revert within the entry would be a second history.
             let reverts = cheat.needs_history() || matches!(cheat, Cheat::Revert { .. });
             if !reverts && self.check_cheat(&cheat).is_ok() {
@@ -276,14 +289,14 @@ impl Chain {
     }
 
     /// Returns the cheats that fund those new dev accounts that this chain has not used.
-    fn funding(&self, change: &SettingsChange) -> Vec<Cheat> {
+    pub(crate) fn funding(&self, funded: impl IntoIterator<Item = (Address, U256)>) -> Vec<Cheat> {
         let is_unused = |address: Address| {
             let account = self.state.account(address);
             account.is_ok_and(|account| account == self.state.network_account(address))
         };
-        let unused = change.funded.iter().filter(|account| is_unused(account.0));
+        let unused = funded.into_iter().filter(|account| is_unused(account.0));
         unused
-            .map(|&(address, balance)| Cheat::SetBalance { address, balance })
+            .map(|(address, balance)| Cheat::SetBalance { address, balance })
             .collect()
     }
 }

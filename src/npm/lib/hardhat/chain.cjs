@@ -128,7 +128,7 @@ class HardhatChain extends EventEmitter {
     if (STEADY.has(method)) this.#steady.set(method, JSON.stringify(result));
     else if (!method.startsWith('eth_')) this.#steady.clear();
     if (method === 'hardhat_setLoggingEnabled') this.#setLogging(params[0]);
-    if (method === 'evm_revert') this.emit('hardhatNetworkRevertSnapshot');
+    if (method === 'evm_revert' || method === 'baseline_restore') this.emit('hardhatNetworkRevertSnapshot');
     test?.note(this.#call, request, { hash: result?.transactionHash ?? result });
     await printer.after(method, params, { hash: result });
     this.#watchPool();

@@ -6,7 +6,7 @@ use clap::Command;
 #[rustfmt::skip]
 const GROUPS: &[(&str, &[&str])] = &[
     ("Run a cluster", &["init", "node", "gateway", "browser", "instances"]),
-    ("Work with a chain", &["status", "chain", "fork", "snapshot"]),
+    ("Work with a chain", &["status", "baseline", "chain", "fork", "snapshot"]),
     ("Debug contracts", &["trace", "coverage", "gas", "publish"]),
     ("Operate a cluster", &["member", "token", "backup", "restore", "compact", "health"]),
     ("Other commands", &["verify", "replay", "import", "export", "keys", "completions"]),

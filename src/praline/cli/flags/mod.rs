@@ -37,9 +37,9 @@ pub(super) use member::{
 pub(super) use proof::{BackupFlags, ReplayFlags, RestoreFlags, VerifyFlags};
 pub(super) use settings::key_of;
 pub(super) use tools::{
-    BrowserFlags, ConfigFlag, CoverageFlags, ExportFlags, ForkAction, ForkExportFlags, GasFlags,
-    GatewayFlags, InitFlags, InstancesAction, KeysFlags, OneNode, PublishFlags, SimFlags,
-    SnapshotAction, StatusFlags, TokenAction, TraceFlags, TransferFlags,
+    BaselineAction, BrowserFlags, ConfigFlag, CoverageFlags, ExportFlags, ForkAction,
+    ForkExportFlags, GasFlags, GatewayFlags, InitFlags, InstancesAction, KeysFlags, OneNode,
+    PublishFlags, SimFlags, SnapshotAction, StatusFlags, TokenAction, TraceFlags, TransferFlags,
 };
 pub(super) use values::random_phrase;
 
@@ -178,6 +178,9 @@ pub(super) enum Command {
     /// Create, list and revoke the tokens of a running cluster
     #[command(subcommand)]
     Token(TokenAction),
+    /// Save a point of the chain, and return to it as often as you want
+    #[command(subcommand)]
+    Baseline(BaselineAction),
     /// List and drop the snapshots that `evm_snapshot` has created
     #[command(subcommand)]
     Snapshot(SnapshotAction),

@@ -141,6 +141,7 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
         ("~mining.automine mining.interval_ms", "-b --block-time --blockTime <SECONDS>", "Mine a block at this interval. By default, Praline mines a block for each transaction"),
         ("mining.automine=false mining.interval_ms=0", "--no-mining --no-mine", "Mine only on request (evm_mine)"),
         ("mining.automine", "--mixed-mining", "Mine for each transaction and every `--block-time` seconds"),
+        ("mining.trailing_blocks", "--trailing-blocks <BLOCKS>", "Mine this many empty blocks after the last transaction, one a second, for clients that wait for confirmations [default: 0]"),
         ("mining.order", "--order <ORDER>", "Order of transactions in a block: fees (highest first) or fifo (oldest first) [default: fees]"),
         ("mining.transactions_per_block", "--max-transactions <NUM>", "Maximum number of transactions in a block"),
         ("mining.instamine", "--instamine <MODE>", "Respond to eth_sendTransaction after mining (eager) or before it (strict) [default: eager]"),

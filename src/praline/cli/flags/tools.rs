@@ -167,7 +167,8 @@ pub(in crate::cli) struct CoverageFlags {
     /// Sources to leave out, such as contracts/mocks [default: the node's `--exclude`]
     #[arg(long, value_name = "GLOB", value_delimiter = ',')]
     pub(in crate::cli) exclude: Vec<String>,
-    /// Leave undecided lines out, instead of counting them as not run [default: the node's `--skip-undecided`]
+    /// Leave undecided lines out, instead of counting them as not run [default: the node's
+    /// `--skip-undecided`]
     #[arg(long)]
     pub(in crate::cli) skip_undecided: bool,
     /// Reset the counters after printing the report
@@ -255,6 +256,33 @@ pub(in crate::cli) enum TokenAction {
     Revoke {
         /// Name of the token
         name: String,
+        #[command(flatten)]
+        node: OneNode,
+    },
+}
+
+#[derive(Debug, Subcommand)]
+pub(in crate::cli) enum BaselineAction {
+    /// Save the present state and settings of the chain, and of the configured chains
+    Save {
+        /// Save over an earlier baseline
+        #[arg(long)]
+        replace: bool,
+        #[command(flatten)]
+        node: OneNode,
+    },
+    /// Return to the baseline, and keep it for the next time
+    Restore {
+        #[command(flatten)]
+        node: OneNode,
+    },
+    /// Show the baseline's block and when it was saved. The command fails if there is no baseline
+    Show {
+        #[command(flatten)]
+        node: OneNode,
+    },
+    /// Remove the baseline, and leave the chain as it is
+    Drop {
         #[command(flatten)]
         node: OneNode,
     },

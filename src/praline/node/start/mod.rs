@@ -120,6 +120,8 @@ pub(crate) async fn start(
         networks: chains::networks(&config),
         chains_refusal: lost_by_state(&config, root.as_ref(), chains::NAMED_CHAINS)
             .map(|error| error.to_string()),
+        baseline_refusal: lost_by_state(&config, root.as_ref(), "a baseline")
+            .map(|error| error.to_string()),
         output: Output::new(&config.display, printer),
         printer: printer.clone(),
         owner: owner_file(&config, &slots, printer),

@@ -4,7 +4,7 @@ use super::block_rules::adopt_block_rules;
 use super::{Decision, Leader, Need, Proposal, Refusal, Task, single::Planned, task_for};
 use praline_chain::{
     Chain,
-    command::{Answer, Body, Cheat, Extension, Outcome, Write},
+    command::{Action, Answer, Body, Cheat, Extension, Outcome, Write},
     memo::part_of,
     state::StateRead as _,
 };
@@ -101,6 +101,8 @@ impl Reset {
         let proposal = if leader.chain.sessions().get(&self.request).is_some() {
             after_reset(leader.chain, cheats.pop_front())
         } else {
+            let reset = Action::Write(Write::Cheat(Cheat::Reset));
+            leader.chain.check_keeps_baseline(&reset)?;
             if leader.keeps_wallets() {
                 self.height = Some(leader.chain.head().header.number);
             }

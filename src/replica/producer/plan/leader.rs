@@ -38,6 +38,8 @@ pub(in crate::producer) struct Node {
     pub(in crate::producer) limits: Arc<NodeLimits>,
     /// See [`Leader::keeps_wallets`].
     pub(in crate::producer) keeps_wallets: bool,
+    /// The reason for which no baseline is saved, if there is one.
+    pub(in crate::producer) baseline_refusal: Option<String>,
     /// The time limit for executing a block.
     pub(in crate::producer) build_ms: u64,
     /// `None` for a branch, which has no followers.

@@ -42,7 +42,8 @@ pub(super) fn reorg(
     Ok(Extension::Reorg(blocks).into())
 }
 
-/// Builds blocks with the same transactions, in place of the newest ones that are not final.
+/// Builds blocks with the same transactions, in place of the newest ones that are neither final
+/// nor in the baseline.
 pub(super) fn moved_blocks(
     leader: &Leader<'_>,
     history: &dyn History,
@@ -50,7 +51,9 @@ pub(super) fn moved_blocks(
     earlier: bool,
 ) -> Result<Vec<ProposedBlock>, RewindError> {
     let last = leader.chain.head().header.number;
-    let depth = depth.min(last - leader.chain.finalized_number());
+    let depth = depth
+        .min(last - leader.chain.finalized_number())
+        .min(leader.chain.blocks_after_baseline());
     let transactions = moved(last, depth, earlier, history)?;
     new_blocks(leader, history, depth, &transactions)
 }
@@ -96,7 +99,8 @@ fn moved(
     history: &dyn History,
 ) -> Result<Vec<(ReorgTransaction, u64)>, RewindError> {
     let Some(last_index) = depth.checked_sub(1) else {
-        return Err(Rejection::InvalidValue(format!("block {last} is finalized")).into());
+        let reason = format!("block {last} is finalized, or in the baseline");
+        return Err(Rejection::InvalidValue(reason).into());
     };
     let mut transactions = Vec::new();
     for index in 0..depth {

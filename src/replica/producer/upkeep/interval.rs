@@ -73,7 +73,7 @@ impl Job for Interval {
         }
 
         let due_ms = leader.notes.next_interval_ms.take()?;
-        if !may_mine(&leader) {
+        if !may_mine_interval(&leader) {
             return None;
         }
         // Missed blocks are not mined later.
@@ -107,12 +107,15 @@ fn is_due(leader: &Leader<'_>) -> bool {
     due_ms.is_some_and(|due_ms| due_ms <= leader.node.monotonic_ms())
 }
 
-/// Returns whether the chain may get an interval block. If it is full, the next write gets the
-/// reason, which saves a warning at each interval.
-fn may_mine(leader: &Leader<'_>) -> bool {
+fn may_mine_interval(leader: &Leader<'_>) -> bool {
+    leader.chain.settings().interval_mining_ms > 0 && may_mine(leader)
+}
+
+/// Returns whether the chain may get a block that no client has asked for. If it is full, the next
+/// write gets the reason, which saves a warning at each interval.
+pub(super) fn may_mine(leader: &Leader<'_>) -> bool {
     let claim = leader.chain.startup().claim();
-    leader.chain.settings().interval_mining_ms > 0
-        && !leader.node.shared.is_initializing()
+    !leader.node.shared.is_initializing()
         && claim.is_none_or(|claim| claim.is_stalled(leader.now_ms()))
         && !leader.notes.drafts.holds_blocks()
         && leader.node.check_room().is_ok()
@@ -240,7 +243,7 @@ impl Task for Missed {
         }
 
         leader.notes.stopped_clock_ms = Some(self.time_ms(self.done));
-        if left == 0 || leader.node.monotonic_ms() >= self.end_ms || !may_mine(leader) {
+        if left == 0 || leader.node.monotonic_ms() >= self.end_ms || !may_mine_interval(leader) {
             return Ok(Decision::Done);
         }
         let block = mine::interval_block(leader)?;

@@ -4,6 +4,7 @@ mod interval;
 mod nonce_gaps;
 mod pool;
 mod prune;
+mod trailing;
 
 use super::plan::{Leader, Task};
 use crate::{config::MemberSettings, outcomes};
@@ -41,6 +42,7 @@ pub(super) fn jobs(config: &MemberSettings) -> Vec<Box<dyn Job>> {
         Box::new(pool::LackingPool),
         Box::new(nonce_gaps::NonceGaps::default()),
         Box::new(interval::Interval::default()),
+        Box::new(trailing::TrailingBlocks::new(config.trailing_blocks)),
         Box::new(prune::OldBlocks::default()),
         Box::new(prune::OldCodes::default()),
         Box::new(prune::OldOutcomes::after(outcome_ms)),

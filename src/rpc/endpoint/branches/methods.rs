@@ -15,8 +15,10 @@ use crate::{
     },
 };
 use alloy::{eips::BlockId, primitives::hex};
-use praline_chain::catalogue::MAIN;
-use praline_chain::catalogue::UrlName;
+use praline_chain::{
+    catalogue::{MAIN, UrlName},
+    command::{Action, Cheat, Write},
+};
 use praline_replica::branch::BranchPoint;
 use serde_json::{Map, json};
 use std::{
@@ -223,7 +225,12 @@ fn at_block(head: BranchPoint, id: BlockId) -> Result<BranchPoint, RpcError> {
 
 /// Resets a branch and its chaos URLs to their initial state, with the others of its set.
 async fn reset(call: Call, name: UrlName) -> RpcResult {
-    for urls in set_of(&call, &urls(&call)?, &name) {
+    let all = set_of(&call, &urls(&call)?, &name);
+    for urls in &all {
+        let chain = urls.branches.get(&name)?.context().backend.local();
+        chain.check_keeps_baseline(&Action::Write(Write::Cheat(Cheat::Reset)))?;
+    }
+    for urls in all {
         let reset = || {
             urls.branches.reset(urls.main.context(), &name)?;
             Ok(Arc::clone(urls.branches.get(&name)?.context()))

@@ -15,8 +15,8 @@ use crate::{
     },
 };
 use alloy::{eips::BlockId, primitives::hex};
-use praline_chain::dump::FactsFile;
 use praline_chain::policy::{Policy, history, names};
+use praline_chain::{baseline::BaselinePoint, dump::FactsFile};
 use praline_replica::{CertificateError, api::ClusterStatus, chains::ChainTotals};
 use praline_types::{MemberId, MemberStatus};
 
@@ -101,6 +101,9 @@ pub(crate) fn status_json(context: &Context) -> Json {
             history_windows(list, chain.policy(), &status);
         });
         o.number("snapshots", chain.snapshot_count());
+        if let Some(point) = chain.baseline() {
+            o.object("baseline", |o| baseline_fields(o, &point));
+        }
         usage_fields(o, &context.node.usage);
         // The constant keeps named chains out of the node for tabs.
         if cfg!(feature = "server")
@@ -110,6 +113,12 @@ pub(crate) fn status_json(context: &Context) -> Json {
             o.object("chains", |o| chain_fields(o, &totals));
         }
     })
+}
+
+pub(crate) fn baseline_fields(o: &mut Object<'_>, point: &BaselinePoint) {
+    o.number("blockNumber", point.number);
+    o.data("blockHash", point.hash);
+    o.number("savedAt", point.saved_at_ms / 1000);
 }
 
 /// Lists the windows of history that are in force, each with the members that have set it.

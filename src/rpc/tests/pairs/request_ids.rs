@@ -22,6 +22,8 @@ const OF_NAMED_CHAINS: &[&str] = &["chain_create", "chain_increaseTime"];
 /// Samples of the writing methods that meet no other call in the pairs.
 const FURTHER_SAMPLES: &[Sample] = &[
     ("anvil_loadState", r#"["$DUMP"]"#),
+    ("baseline_drop", "[]"),
+    ("baseline_save", "[]"),
     ("cluster_createToken", r#"[{"name": "ci", "role": "read"}]"#),
     ("cluster_forgetContracts", "[]"),
     ("cluster_publish", r#"[{"contracts": []}]"#),
@@ -30,6 +32,10 @@ const FURTHER_SAMPLES: &[Sample] = &[
         r#"[{"from": "$PAYER", "calls": [{"to": "$EMPTY"}, {"to": "$EMPTY"}]}]"#,
     ),
 ];
+
+/// A scene begins as a branch, so it has no baseline. `tests/cluster/chains/baselines.rs` repeats
+/// this method, and `variants.txt` pins the bytes from which its ids follow.
+const OF_BASELINES: &str = "baseline_restore";
 
 /// The methods that cannot happen twice whatever their ids are, because the first attempt has
 /// removed their subject or has reached their goal.
@@ -76,6 +82,7 @@ async fn each_writing_method_keeps_its_request_ids() {
     for method in writing
         .map(|method| method.names[0])
         .filter(|name| !NEVER_TWICE.contains(name) && !OF_NAMED_CHAINS.contains(name))
+        .filter(|name| *name != OF_BASELINES)
     {
         let recorded = golden
             .lines()
