@@ -17,6 +17,8 @@ pub(super) const ACCOUNTS: u64 = 3;
 pub(super) const NODES_MAX: u64 = 7;
 /// The first seed whose runs have named chains.
 pub(super) const FIRST_SEED_WITH_CHAINS: u64 = 1_000_000;
+/// From this seed on, a client also saves and restores baselines.
+pub(super) const FIRST_SEED_WITH_BASELINES: u64 = FIRST_SEED_WITH_CHAINS + 500;
 /// The number of cheats.
 pub(super) const CHEATS: u64 = 35;
 // The numbers of some cheats; `workload::writes` has all of them.
@@ -237,6 +239,7 @@ pub(super) struct ClusterConfig {
     pub(super) kept_seconds: Option<u64>,
     /// Whether clients use named chains, too.
     pub(super) has_chains: bool,
+    pub(super) has_baselines: bool,
 }
 
 /// Returns three nodes with a fast network and fast disks.
@@ -268,6 +271,7 @@ impl Default for ClusterConfig {
             kept_blocks: None,
             kept_seconds: None,
             has_chains: false,
+            has_baselines: false,
         }
     }
 }

@@ -6,7 +6,7 @@ use crate::{
     checks::{convergence::check_healthy, history::Reply, responses},
     newest_blocks::NewestBlocks,
     plan::{ACCOUNTS, ClusterConfig, Operation, RunPlan, Step, Trial},
-    workload::{chains::ChainClients, contracts},
+    workload::{baselines, chains::ChainClients, contracts},
     world::{
         cluster::{Cluster, EndedCluster},
         executor::{self, Timer},
@@ -98,6 +98,9 @@ pub(super) async fn scenario(plan: RunPlan, ended: Rc<RefCell<Option<Cluster>>>)
     let chains = plan.config.has_chains.then(ChainClients::default);
     if let Some(chains) = &chains {
         executor::spawn(chains.clone().run(cluster.clone()));
+    }
+    if plan.config.has_baselines {
+        executor::spawn(baselines::run(cluster.clone()));
     }
     for (at, step) in &plan.steps {
         Timer::at(begin + *at).await;

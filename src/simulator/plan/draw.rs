@@ -69,6 +69,12 @@ const PRUNED: u64 = 100;
 const PRUNED_STREAM: u64 = 947;
 
 impl ClusterConfig {
+    /// Adds the clients that only later seeds have, so that earlier seeds keep their runs.
+    fn add_clients_of(&mut self, seed: u64) {
+        self.has_chains = seed >= super::FIRST_SEED_WITH_CHAINS;
+        self.has_baselines = seed >= super::FIRST_SEED_WITH_BASELINES;
+    }
+
     fn draw(random: &mut Random, conditions: &Conditions, kinds: &[Condition]) -> Self {
         let nodes = if kinds.contains(&Condition::InterruptedChange) {
             // With an even number of voters, the old majority is a larger share than the new one.
@@ -120,6 +126,7 @@ impl ClusterConfig {
             kept_blocks: None,
             kept_seconds: None,
             has_chains: false,
+            has_baselines: false,
         }
     }
 }
@@ -226,7 +233,7 @@ impl RunPlan {
             config.habits = Random::new(seed, HABITS_STREAM + 1).below(1 << 16);
         }
         let prunes = has(Condition::Checkpoint, PRUNED_STREAM, PRUNED);
-        config.has_chains = seed >= super::FIRST_SEED_WITH_CHAINS;
+        config.add_clients_of(seed);
         config.kept_blocks = prunes.then_some(1 + seed % 8);
         for number in 0..steps {
             let mut random = Random::new(seed, 1_000 + number);

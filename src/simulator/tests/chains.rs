@@ -1,8 +1,11 @@
 //! Tests named chains under the usual faults, and that their failpoints are found.
 
 use super::*;
-use crate::plan::FIRST_SEED_WITH_CHAINS;
+use crate::plan::{FIRST_SEED_WITH_BASELINES, FIRST_SEED_WITH_CHAINS};
 use praline_types::failpoint::{self, Failpoint};
+
+/// What is added to a seed to get a run with baselines.
+const WITH_BASELINES: u64 = FIRST_SEED_WITH_BASELINES - FIRST_SEED_WITH_CHAINS;
 
 fn settings(seed: u64, conditions: &str) -> Settings {
     Settings {
@@ -13,7 +16,7 @@ fn settings(seed: u64, conditions: &str) -> Settings {
 
 #[test]
 fn a_cluster_runs_named_chains() {
-    for seed in 0..4 {
+    for seed in (0..3).chain(WITH_BASELINES..WITH_BASELINES + 3) {
         for conditions in [
             "",
             "+kill,+power-loss,+checkpoint",
@@ -63,4 +66,9 @@ fn a_chain_that_stays_in_memory_after_a_snapshot() {
 #[test]
 fn a_deleted_chain_that_is_served_under_its_name() {
     find(Failpoint::OpenAfterDeletion, "none", 0);
+}
+
+#[test]
+fn a_restore_that_answers_before_the_second_chain_is_restored() {
+    find(Failpoint::AnsweredBeforeSecondRestore, "", WITH_BASELINES);
 }

@@ -2,6 +2,7 @@
 //!
 //! *Invariant.* Each operation is recorded in the history before it is sent, and its response when it arrives.
 
+pub(crate) mod baselines;
 pub(crate) mod chains;
 pub(crate) mod client;
 pub(crate) mod contracts;
