@@ -82,9 +82,13 @@ node3) follower=node1 other=node2 ;;
 esac
 echo "$leader leads, and $follower and $other follow"
 
-# A follower forwards each write to the leader. Once it has answered, every node shows the result.
+# Deploy once, and save the result as the baseline, from which each scenario starts.
 deployment=$(send_at $follower --create $COUNTER_CODE)
 counter=$(cast receipt -r "$(url_of $other)" "$deployment" contractAddress)
+cast rpc -r "$(url_of $follower)" baseline_save >/dev/null
+
+# First scenario: a follower forwards each write to the leader. Once it has answered, every node
+# shows the result.
 send_at $follower "$counter" 'increment()' >/dev/null
 for node in node1 node2 node3; do
     check "$node counts 1" 1 "$(count_at $node)"
@@ -92,15 +96,19 @@ done
 check "$leader has the same block as $follower" "$(head_at $follower)" "$(head_at "$leader")"
 check "$other has the same block as $follower" "$(head_at $follower)" "$(head_at $other)"
 
-# The two other nodes are a majority, so they elect a new leader and carry on.
+cast rpc -r "$(url_of $other)" baseline_restore >/dev/null
+check "$follower counts 0 after the restore" 0 "$(count_at $follower)"
+
+# Second scenario: the leader dies. The two other nodes are a majority, so they elect a new leader
+# and carry on.
 kill -9 "$(cat "$dir/$leader.pid")"
 wait "$(cat "$dir/$leader.pid")" 2>/dev/null || true
 rm "$dir/$leader.pid"
 send_at $follower "$counter" 'increment()' >/dev/null
-check "$other counts 2 after $leader was killed" 2 "$(count_at $other)"
+check "$other counts 1 after $leader was killed" 1 "$(count_at $other)"
 
 # The killed node catches up when it returns.
 start_node "$leader"
 wait_for_node "$leader"
-check "$leader counts 2 after its restart" 2 "$(count_at "$leader")"
+check "$leader counts 1 after its restart" 1 "$(count_at "$leader")"
 check "$leader has the same block as $other" "$(head_at $other)" "$(head_at "$leader")"

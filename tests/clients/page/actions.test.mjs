@@ -230,6 +230,15 @@ const CHAIN_ACTIONS = {
     says: 'Reverted',
     check: has({ height: 2, snapshots: 1 }),
   },
+  'restoring the baseline': {
+    route: 'time',
+    async first(url) {
+      for (const method of ['evm_mine', 'baseline_save', 'evm_mine']) await rpc(url, method);
+    },
+    verb: 'Restore',
+    says: 'Restored',
+    check: has({ height: 1, snapshots: 0 }),
+  },
   'mining the pool': {
     route: '',
     async first(url) {

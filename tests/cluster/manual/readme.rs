@@ -96,7 +96,7 @@ fn the_cast_example_passes_and_cleans_up() {
     if let Some(output) = cast_example(port, port + 3) {
         let printed = String::from_utf8_lossy(&output.stdout);
         assert!(output.status.success(), "{output:?}");
-        assert_eq!(printed.matches("ok: ").count(), 8, "{printed}");
+        assert_eq!(printed.matches("ok: ").count(), 9, "{printed}");
     }
 }
 

@@ -75,13 +75,13 @@ export async function follow(shell, text) {
     } else if (flags !== undefined) {
       node = await shell.serve(flags.replace('0.0.0.0', '127.0.0.1').split(' ').slice(1));
     } else if (language === 'sh') {
-      const { code, output } = await shell.run(block.replace(/\bpraline (token|backup) [^)\n]*/g, '$& --url $URL'));
+      const { code, output } = await shell.run(block.replace(/\bpraline (token|backup|baseline) [^)\n]*/g, '$& --url $URL'));
       assert.equal(code, 0, `${block}\n${output}`);
       printed = output;
     } else if (language === 'log') {
       await node.until(new RegExp(block.trim().replace(/[^\w\s]/g, '\\$&'), 'g'));
       compared++;
-    } else {
+    } else if (language !== 'yaml') {
       assert.equal(language, 'text', block);
       assert.match(printed, new RegExp(`(^|\\s)${block.trim().replace(/[^\w\s]/g, '\\$&')}\\.?,?(\\s|$)`));
       compared++;

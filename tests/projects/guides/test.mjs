@@ -61,6 +61,24 @@ test("a wallet's settings work, and so does the cure of a stale nonce", async (t
   assert.match(output, /\n1\n$/);
 });
 
+test('a baseline', async (t) => {
+  const shell = await shellOf(t);
+  await shell.run('export ETH_RPC_URL=$URL');
+  assert.equal((await follow(shell, pageOf('baselines.md'))).compared, 1);
+});
+
+test('the service of the compose file deploys once, also after a failed attempt', async (t) => {
+  const shell = await shellOf(t);
+  const script = /- \|\n(.*?)^volumes:/ms.exec(pageOf('operating.md'))?.[1] ?? '';
+  writeFileSync(join(shell.cwd, 'service.sh'), script.replaceAll('$$', () => '$'));
+  writeFileSync(join(shell.cwd, 'deploy.sh'), '#!/bin/sh\ncast rpc evm_mine\nexit $CODE\n', { mode: 0o755 });
+  await shell.serve(['--data-dir', 'data']);
+  await shell.run('export ETH_RPC_URL=$URL');
+  assert.equal((await shell.run('CODE=3 sh -e service.sh')).code, 3);
+  for (const run of ['first', 'second']) assert.equal((await shell.run('CODE=0 sh -e service.sh')).code, 0, run);
+  assert.match((await shell.run('cast rpc baseline_restore && cast block-number')).output, /\["main"\]\n1\n$/);
+});
+
 test("a team's chain", async (t) => {
   const shell = await shellOf(t);
   assert.equal((await follow(shell, pageOf('operating.md').split('\n## Three machines')[0])).compared, 3);
