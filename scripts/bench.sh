@@ -14,6 +14,7 @@
 #   scripts/bench.sh --instructions [--quick] [WORKLOAD…] their instructions, polls and allocations by valgrind, beside the last release
 #                                                         or the program in PRALINE_BASELINE; fails at 10 % more
 #   scripts/bench.sh --failures                           the wait for a failing call, and the CPU of a burst of them, beside anvil
+#   scripts/bench.sh --restores                           the wait for the restore of a baseline, beside a revert on anvil
 #   scripts/bench.sh --gateway                            the pauses, the latency and the subscribers of a gateway, beside HAProxy
 #   scripts/bench.sh --growth [--quick] [SCENE…]          the cost of requests at ten times the size; fails above its floors
 #   scripts/bench.sh --month [--days N] [--blocks N] [--no-anvil] [--short]
@@ -34,10 +35,10 @@ program() {
     fi
 }
 
-if [[ "${1:-}" == --failures ]]; then
+if [[ "${1:-}" == --failures || "${1:-}" == --restores ]]; then
     scripts/npm_install.sh tests/clients >&2
     program
-    exec node benches/everyday/failures.mjs
+    exec node "benches/everyday/${1#--}.mjs"
 fi
 if [[ "${1:-}" == --everyday ]]; then
     shift
