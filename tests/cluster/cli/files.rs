@@ -142,10 +142,11 @@ async fn write_all(dir: &Path, through: &[String]) {
     }
 
     let mut node = start(through, "given").await;
-    node.ask("evm_mine", json!([])).await;
-    // The node has not loaded this version of the dump, so it must keep a copy.
+    // The node has not loaded this version of the dump, so it must keep a copy. The edit comes
+    // before the block, whose dump could otherwise be under way and overwrite it.
     let old_dump = fs::read_to_string(&files[0]).unwrap() + &mark;
     fs::write(&files[0], &old_dump).unwrap();
+    node.ask("evm_mine", json!([])).await;
     let said = node.stop().await;
     for file in &files {
         assert!(

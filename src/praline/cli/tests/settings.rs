@@ -97,7 +97,8 @@ fn applied_by_forks(config: &Config) -> String {
     let pool = (spec.order, spec.min_gas_price, spec.auto_impersonate);
     let local = (spec.mining, pool, &spec.limits, dev, spec.genesis.coinbase);
     let habits = (config.local.shares_seconds, config.local.habits);
-    format!("{choices:?} {local:?} {habits:?}")
+    let trailing_blocks = config.member_settings(1).trailing_blocks;
+    format!("{choices:?} {local:?} {habits:?} {trailing_blocks}")
 }
 
 #[test]
