@@ -32,7 +32,14 @@ const LAYERS: [&[&str]; 6] = [
     // The ways of a write and of a read.
     &["fetcher", "producer", "read_index", "router"],
     // Whole replicas.
-    &["backend", "branch", "chains", "start", "transfer"],
+    &[
+        "backend",
+        "baselines",
+        "branch",
+        "chains",
+        "start",
+        "transfer",
+    ],
     // Members, and their faults.
     &["assemble", "faults"],
 ];

@@ -23,7 +23,6 @@ use futures::{
     future::{self, BoxFuture},
     stream::FuturesOrdered,
 };
-use serde_json::value::RawValue;
 use std::{pin::Pin, sync::Arc, task::Poll};
 use tokio::sync::OwnedSemaphorePermit;
 
@@ -36,7 +35,7 @@ impl Endpoint {
     /// Responds to a batch; `None` if it has only notifications.
     pub(super) async fn dispatch_batch(
         &self,
-        requests: Vec<&RawValue>,
+        requests: Vec<&str>,
         caller: &Caller,
     ) -> Option<Reply> {
         let mut layers = self.layers.iter();
@@ -61,7 +60,7 @@ impl Endpoint {
 
     async fn run_batch<'a>(
         &'a self,
-        requests: Vec<&'a RawValue>,
+        requests: Vec<&'a str>,
         caller: &'a Caller,
         memory: &'a ResponseMemory<'a>,
     ) -> Option<Reply> {
@@ -160,7 +159,7 @@ impl Endpoint {
     }
 
     /// Rejects a batch as geth does: with a list of one error, which carries the first call's id.
-    fn refuse_batch(&self, requests: &[&RawValue], error: RpcError) -> Reply {
+    fn refuse_batch(&self, requests: &[&str], error: RpcError) -> Reply {
         let id = requests
             .iter()
             .find_map(|text| jsonrpc::entry(text, self.context.node.limits()).ok()?.id);
@@ -238,7 +237,7 @@ fn lacks_gas(request: &Request<'_>, budget: &Budget<'_>, gas_keys: &[&str]) -> b
 }
 
 /// Returns the size of a call's id. The parsed call is not kept, because a batch may wait for a long time.
-fn id_bytes(call: &RawValue, limits: &Limits) -> usize {
+fn id_bytes(call: &str, limits: &Limits) -> usize {
     let (Ok(Request { id, .. }) | Err(Malformed { id, .. })) = jsonrpc::entry(call, limits);
     id.map_or(0, str::len)
 }

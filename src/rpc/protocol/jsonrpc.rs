@@ -3,12 +3,12 @@
 //! An id is kept as text, so that negative, fractional and huge ids return unchanged. jsonrpsee's `Id`, and so its
 //! `Request`, cannot hold them. Methods, parameters and sockets do not belong here.
 
-use super::{error::RpcError, format::Json, limits::Limits};
+use super::{error::RpcError, format::Json, limits::Limits, raw::Raw};
 use serde::{
     Deserialize, Deserializer,
     de::{SeqAccess, Visitor},
 };
-use serde_json::{error::Category, value::RawValue};
+use serde_json::error::Category;
 use std::{borrow::Cow, cell::Cell, fmt};
 
 /// A call, borrowed from its message.
@@ -38,25 +38,25 @@ pub(crate) enum Message<'a> {
     Single(Result<Request<'a>, Malformed<'a>>),
     /// Several calls with one response. They may wait for minutes, and a parsed call needs many times the memory of its
     /// text, so [`entry`] parses each one only when it is about to run.
-    Batch(Vec<&'a RawValue>),
+    Batch(Vec<&'a str>),
 }
 
 /// The fields of a request, unchecked.
 #[derive(Deserialize)]
 struct Envelope<'a> {
     #[serde(borrow, default, deserialize_with = "present")]
-    jsonrpc: Option<&'a RawValue>,
+    jsonrpc: Option<Raw<'a>>,
     #[serde(borrow, default, deserialize_with = "present")]
-    id: Option<&'a RawValue>,
+    id: Option<Raw<'a>>,
     #[serde(borrow, default, deserialize_with = "present")]
-    method: Option<&'a RawValue>,
+    method: Option<Raw<'a>>,
     #[serde(borrow, default, deserialize_with = "present")]
-    params: Option<&'a RawValue>,
+    params: Option<Raw<'a>>,
 }
 
 /// Distinguishes `null` from a missing field.
-fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<&'de RawValue>, D::Error> {
-    <&RawValue>::deserialize(deserializer).map(Some)
+fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Raw<'de>>, D::Error> {
+    Raw::deserialize(deserializer).map(Some)
 }
 
 /// Reads a message. An error concerns the whole message and has the id `null`.
@@ -78,21 +78,21 @@ pub(crate) fn parse<'a>(message: &'a [u8], limits: &Limits) -> Result<Message<'a
 }
 
 /// Reads a call of a batch.
-pub(crate) fn entry<'a>(text: &'a RawValue, limits: &Limits) -> Result<Request<'a>, Malformed<'a>> {
-    parse_request(text.get(), limits.id_bytes)
+pub(crate) fn entry<'a>(text: &'a str, limits: &Limits) -> Result<Request<'a>, Malformed<'a>> {
+    parse_request(text, limits.id_bytes)
 }
 
 /// Parses the calls of a batch lazily. Boxing hides the closure, which the compiler cannot handle in a future that must
 /// be `Send`.
 pub(crate) fn in_turn<'a>(
-    texts: Vec<&'a RawValue>,
+    texts: Vec<&'a str>,
     limits: &'a Limits,
 ) -> Box<dyn Iterator<Item = Result<Request<'a>, Malformed<'a>>> + Send + 'a> {
     Box::new(texts.into_iter().map(|text| entry(text, limits)))
 }
 
 /// Divides a batch into its calls.
-fn entries(text: &str, max: usize) -> Result<Vec<&RawValue>, RpcError> {
+fn entries(text: &str, max: usize) -> Result<Vec<&str>, RpcError> {
     let entries = list(text, max).map_err(|error| syntax_error(&error))?;
     entries.ok_or_else(|| {
         RpcError::invalid_request(format!(
@@ -102,7 +102,7 @@ fn entries(text: &str, max: usize) -> Result<Vec<&RawValue>, RpcError> {
 }
 
 /// Reads a list; `None` if it has more than `max` entries.
-pub(crate) fn list(text: &str, max: usize) -> Result<Option<Vec<&RawValue>>, serde_json::Error> {
+pub(crate) fn list(text: &str, max: usize) -> Result<Option<Vec<&str>>, serde_json::Error> {
     let is_too_large = Cell::new(false);
     let mut json = serde_json::Deserializer::from_str(text);
     let entries = json.deserialize_seq(Entries {
@@ -124,7 +124,7 @@ struct Entries<'c> {
 }
 
 impl<'de> Visitor<'de> for Entries<'_> {
-    type Value = Vec<&'de RawValue>;
+    type Value = Vec<&'de str>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("a list")
@@ -132,7 +132,7 @@ impl<'de> Visitor<'de> for Entries<'_> {
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<Self::Value, A::Error> {
         let mut entries = Vec::new();
-        while let Some(entry) = list.next_element()? {
+        while let Some(Raw(entry)) = list.next_element()? {
             if entries.len() == self.max {
                 self.is_too_large.set(true);
                 return Ok(entries);
@@ -160,7 +160,7 @@ fn parse_request(text: &str, id_max: usize) -> Result<Request<'_>, Malformed<'_>
     // A notification must have `jsonrpc`. A call with neither `id` nor `jsonrpc` was probably typed by hand, so respond
     // to it.
     let is_notification = envelope.id.is_none() && envelope.jsonrpc.is_some();
-    let id = envelope.id.map_or("null", RawValue::get);
+    let id = envelope.id.map_or("null", |Raw(id)| id);
     let id = (!is_notification).then_some(id);
     let invalid = |id, message: &str| Malformed {
         id,
@@ -181,16 +181,19 @@ fn parse_request(text: &str, id_max: usize) -> Result<Request<'_>, Malformed<'_>
             ),
         ));
     }
-    if envelope.jsonrpc.is_some_and(|v| v.get() != r#""2.0""#) {
+    if envelope
+        .jsonrpc
+        .is_some_and(|Raw(version)| version != r#""2.0""#)
+    {
         return Err(invalid(id, r#"invalid request: "jsonrpc" must be "2.0""#));
     }
-    let Some(method) = envelope.method.and_then(|m| string(m.get())) else {
+    let Some(method) = envelope.method.and_then(|Raw(method)| string(method)) else {
         return Err(invalid(id, r#"invalid request: "method" must be a string"#));
     };
     Ok(Request {
         id,
         method,
-        params: envelope.params.map(RawValue::get),
+        params: envelope.params.map(|Raw(params)| params),
     })
 }
 

@@ -10,4 +10,5 @@ pub(crate) mod jsonrpc;
 pub(crate) mod like;
 pub(crate) mod limits;
 pub(crate) mod params;
+mod raw;
 pub(crate) mod response;

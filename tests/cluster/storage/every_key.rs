@@ -1,7 +1,7 @@
 //! Tests that each key which shapes a chain takes effect: on a new chain, on a stored one, and on
 //! named chains. `src/praline/config/tests/effects.rs` follows all other keys, also into tabs.
 
-use crate::harness::{Connection, Running, network::DEV, refused_start};
+use crate::harness::{Connection, Running, eventually, network::DEV, refused_start};
 use futures::StreamExt as _;
 use regex::Regex;
 use serde::Deserialize;
@@ -20,6 +20,8 @@ struct Row {
     edit: String,
     calls: Vec<String>,
     shows: String,
+    #[serde(default)]
+    takes_time: bool,
     refusal: Option<String>,
     warning: Option<String>,
     #[serde(default)]
@@ -45,25 +47,25 @@ fn is_left_out(key: &str, kind: &str) -> bool {
     })
 }
 
-impl Row {
-    /// Returns the last result of the calls, or the first error.
-    async fn observe(&self, chain: &mut Connection) -> String {
-        let mut last = Value::Null;
-        for call in &self.calls {
-            let (method, params) = call.split_once(' ').unwrap_or((call, ""));
-            let params = (params.replace("$last", &last.to_string()))
-                .replace("$alice", &format!("{:?}", DEV[0]))
-                .replace("$bob", &format!("{:?}", DEV[1]))
-                .replace("$other", r#""0x1212121212121212121212121212121212121212""#);
-            let params = serde_json::from_str(&format!("[{params}]")).unwrap();
-            match chain.call(method, params).await {
-                Ok(result) => last = result,
-                Err(error) => return format!("error of {method}: {error:?}"),
-            }
+/// Returns the last result of the calls, or the first error.
+async fn observe(calls: &[String], chain: &mut Connection) -> String {
+    let mut last = Value::Null;
+    for call in calls {
+        let (method, params) = call.split_once(' ').unwrap_or((call, ""));
+        let params = (params.replace("$last", &last.to_string()))
+            .replace("$alice", &format!("{:?}", DEV[0]))
+            .replace("$bob", &format!("{:?}", DEV[1]))
+            .replace("$other", r#""0x1212121212121212121212121212121212121212""#);
+        let params = serde_json::from_str(&format!("[{params}]")).unwrap();
+        match chain.call(method, params).await {
+            Ok(result) => last = result,
+            Err(error) => return format!("error of {method}: {error:?}"),
         }
-        last.to_string()
     }
+    last.to_string()
+}
 
+impl Row {
     /// Describes each place at which the key has no effect.
     async fn problems(&self, key: &str) -> Vec<String> {
         let dir = tempfile::tempdir().unwrap();
@@ -73,7 +75,15 @@ impl Row {
         let mut problems = Vec::new();
         let mut check = async |node: &Running, place: &str, path: &str, has_effect: bool| {
             let chain = Connection::open(([127, 0, 0, 1], node.port).into()).await;
-            let seen = self.observe(&mut chain.unwrap().at(path.to_owned())).await;
+            let mut chain = chain.unwrap().at(path.to_owned());
+            let mut seen = observe(&self.calls, &mut chain).await;
+            if self.takes_time && has_effect {
+                let is_shown = async || {
+                    seen = observe(&self.calls[self.calls.len() - 1..], &mut chain).await;
+                    shows.is_match(&seen)
+                };
+                assert!(eventually(is_shown).await, "{key}, {place}");
+            }
             if shows.is_match(&seen) != has_effect {
                 problems.push(format!("{key}, {place}: {seen:.300}"));
             }

@@ -31,7 +31,6 @@ pub(crate) use transaction::CallRequest;
 pub(crate) use typed_data::TypedDataHash;
 
 use super::{error::RpcError, jsonrpc::list};
-use serde_json::value::RawValue;
 
 /// The maximum number of parameters that are parsed. Every method takes fewer.
 const MAX_PARAMETERS: usize = 64;
@@ -59,10 +58,9 @@ impl<'a> Params<'a> {
                 json_kind(json)
             )));
         }
-        let values = list(json, MAX_PARAMETERS)
+        let mut values = list(json, MAX_PARAMETERS)
             .map_err(|_| RpcError::invalid_params("the parameters are not a JSON array"))?
             .ok_or_else(|| RpcError::too_many_arguments(MAX_PARAMETERS))?;
-        let mut values: Vec<&str> = values.into_iter().map(RawValue::get).collect();
         while values.last() == Some(&"null") {
             values.pop();
         }

@@ -1,14 +1,14 @@
 //! Reads the fields of a JSON object.
 
 use super::{Argument, Budget, Input, json_kind};
-use serde_json::value::RawValue;
+use crate::protocol::raw::Raw;
 use std::collections::BTreeMap;
 
 /// The fields of an object by name. Unknown ones are ignored, as in all nodes. As in geth, a name
 /// matches in any letter case, because Go's clients capitalize some.
 #[derive(Debug)]
 pub(crate) struct Fields<'a> {
-    members: BTreeMap<String, &'a RawValue>,
+    members: BTreeMap<String, Raw<'a>>,
     pub(crate) budget: &'a Budget<'a>,
 }
 
@@ -23,13 +23,14 @@ impl<'a> Fields<'a> {
             .map_err(|_| "not a JSON object".to_owned())
     }
 
-    fn member(&self, name: &str) -> Option<&'a RawValue> {
+    fn member(&self, name: &str) -> Option<&'a str> {
         let in_any_case = || {
             self.members
                 .iter()
                 .find(|(key, _)| key.eq_ignore_ascii_case(name))
         };
-        Some(self.members.get_key_value(name).or_else(in_any_case)?.1)
+        let (_, Raw(text)) = self.members.get_key_value(name).or_else(in_any_case)?;
+        Some(text)
     }
 
     /// Rejects fields with other names. Use this where a misspelled field would silently change the result.
@@ -52,7 +53,6 @@ impl<'a> Fields<'a> {
         names
             .iter()
             .filter_map(|name| self.member(name))
-            .map(RawValue::get)
             .find(|json| *json != "null")
     }
 
@@ -64,8 +64,8 @@ impl<'a> Fields<'a> {
     /// Reads the first of `names` that exists and is not `null`. An error names the field.
     pub(crate) fn get<T: Argument>(&self, names: &[&str]) -> Result<Option<T>, String> {
         for name in names {
-            if let Some(value) = self.member(name).filter(|value| value.get() != "null") {
-                return T::read(self.budget.input(value.get()))
+            if let Some(value) = self.member(name).filter(|value| *value != "null") {
+                return T::read(self.budget.input(value))
                     .map(Some)
                     .map_err(|problem| format!("{name}: {problem}"));
             }
@@ -88,6 +88,6 @@ impl<'a> Fields<'a> {
     pub(crate) fn iter(&self) -> impl Iterator<Item = (&str, Input<'a>)> {
         self.members
             .iter()
-            .map(|(name, value)| (name.as_str(), self.budget.input(value.get())))
+            .map(|(name, Raw(value))| (name.as_str(), self.budget.input(value)))
     }
 }

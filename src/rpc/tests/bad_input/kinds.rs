@@ -340,6 +340,11 @@ fn cheat(name: &str) -> Row {
             json!({"calls": [{"to": ADDRESS}]}),
             json!([1, true, [], {}, {"calls": []}, {"calls": [{"to": 1}]}, {"calls": [{}], "id": ""}]),
         ),
+        "SaveOptions" => (
+            "options",
+            json!({"replace": true}),
+            json!([true, [], "soon", 1, {"replace": "x"}, {"force": true}]),
+        ),
         "DropOptions" => (
             "options",
             json!({"before": true}),
