@@ -527,7 +527,7 @@ impl Cluster {
     ///
     /// The cluster must have a leader, or no entries, and no other node may be recovering. The other voters must be a
     /// majority in the membership of every running node, because the leader's latest change can be lost with its disk.
-    /// A stopped node's membership is unknown, so it passes only if the run has had no membership change.
+    /// A stopped node's membership is known only if the run has had no membership change.
     pub(crate) fn may_lose_disk(&self, id: MemberId) -> bool {
         let changes = {
             let inner = self.inner.borrow();
@@ -540,7 +540,7 @@ impl Cluster {
                 let mut voters = process.consensus.voters_by_config().into_iter();
                 voters.all(|count| count > 2)
             }
-            None => !changes,
+            None => !changes && self.ids().len() > 2,
         };
         (self.leading().is_some() || self.invariants.log().by_index.is_empty())
             && self.ids().into_iter().all(can_elect)
