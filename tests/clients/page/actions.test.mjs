@@ -237,7 +237,7 @@ const CHAIN_ACTIONS = {
     },
     verb: 'Restore',
     says: 'Restored',
-    check: has({ height: 1, snapshots: 0 }),
+    check: has({ height: 2, snapshots: 0 }),
   },
   'mining the pool': {
     route: '',
