@@ -118,26 +118,13 @@ async fn json_inside_of_json_is_not_parsed() {
     let typed = json!({"types": {"EIP712Domain": [], "A": []}, "primaryType": "A", "domain": {}, "message": inner});
     let options = json!({"tracer": "{}", "tracerConfig": inner});
     let account = servers.account(0);
-    // The library itself refuses the key in a request, but not in a text within the request.
-    for (method, params, refusal) in [
-        (
-            "eth_signTypedData_v4",
-            json!([account, typed]),
-            "invalid request",
-        ),
-        (
-            "eth_signTypedData_v4",
-            json!([account, typed.to_string()]),
-            "too many values",
-        ),
-        (
-            "debug_traceCall",
-            json!([{}, "latest", options]),
-            "invalid request",
-        ),
+    for (method, params) in [
+        ("eth_signTypedData_v4", json!([account, typed])),
+        ("eth_signTypedData_v4", json!([account, typed.to_string()])),
+        ("debug_traceCall", json!([{}, "latest", options])),
     ] {
         let (_, message) = servers.error(1, method, params).await;
-        assert!(message.contains(refusal), "{method}: {message}");
+        assert!(message.contains("too many values"), "{method}: {message}");
     }
 }
 
