@@ -63,5 +63,11 @@ async fn a_write_that_may_still_happen_waits_and_gets_no_answer_that_clients_rep
     assert_eq!(keyed.0, 503);
 
     signal_others(&mut cluster, follower, "CONT");
-    assert!(quantity(&cluster.agree().await["number"]) <= before + 4);
+    // The writes that may still happen would otherwise land while the heads are compared. This one
+    // follows them to the leader.
+    cluster.nodes[follower]
+        .call_until_leader("evm_mine", json!([]))
+        .await;
+    let mined = quantity(&cluster.agree().await["number"]) - before;
+    assert!((1..=5).contains(&mined), "{mined}");
 }
