@@ -9,6 +9,7 @@ mod extensions;
 mod fees;
 mod forking;
 mod layers;
+mod loads;
 mod mining;
 mod pace;
 mod producer;
@@ -37,7 +38,6 @@ use praline_chain::{
     Rejection,
     archive::{Archive, Checkpoint as _, MemoryStore},
     command::{Body, Cheat, Extension, Outcome, Write},
-    load::{LoadPart, LoadStep},
     spec::Hardfork,
     state::StateRead,
     testing::{entry, spec, transaction},
@@ -563,42 +563,4 @@ async fn a_certificate_is_made_anew_when_the_voters_have_changed() {
         assert_eq!(certificate.members.len(), keys.len());
         certificate.check(&keys).unwrap();
     }
-}
-
-/// Several members load the same file at their start, and a client may be faster than all of them.
-#[tokio::test]
-async fn the_first_part_of_a_dump_is_refused_after_another_request() {
-    let cluster = cluster();
-    let finish = LoadStep::Finish {
-        gas_limit: Some(9_000_000),
-        coinbase: None,
-    };
-    let load = || Write::LoadFirst {
-        part: Arc::new(LoadPart {
-            steps: vec![finish.clone()],
-        }),
-        newest: None,
-    };
-    cluster.node(2).write(load()).await.unwrap();
-    let settings = |node: u64| cluster.node(node).local().settings().block_gas_limit;
-    assert_eq!(settings(3), 9_000_000);
-    let refused = cluster.node(3).write(load()).await.unwrap_err();
-    assert!(matches!(refused, WriteError::Rejected(_)), "{refused}");
-}
-
-/// A part of the dump may take longer than the mining interval to reach the leader.
-#[tokio::test]
-async fn a_dump_is_loaded_while_blocks_are_mined_at_intervals() {
-    let cluster = cluster();
-    let interval = Write::Cheat(Cheat::SetIntervalMining { interval_ms: 5 });
-    cluster.node(2).write(interval).await.unwrap();
-    let read = cluster.node(2).read().await.unwrap();
-    while cluster.node(2).local().version() == read.version() {
-        tokio::task::yield_now().await;
-    }
-    let load = Write::LoadFirst {
-        part: Arc::default(),
-        newest: read.sessions().newest(),
-    };
-    cluster.node(2).write(load).await.unwrap();
 }

@@ -189,8 +189,12 @@ impl<'a> Run<'a> {
     /// Returns the called function, unless another one of its name may be meant.
     fn entry_function(&self) -> Option<Span<'a>> {
         let name = self.entry?.name();
-        let contract = self.contract.filter(|_| self.frame.address.is_some());
-        let called = contract.and_then(|contract| called_function(contract, &self.frame.input));
+        let called = match self.contract {
+            Some(contract) if self.frame.address.is_some() => {
+                called_function(contract, &self.frame.input)
+            }
+            _ => None,
+        };
         called.or_else(|| only(self.program.map.functions(name)))
     }
 

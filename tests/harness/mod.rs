@@ -10,6 +10,7 @@ pub(crate) mod heavy_work;
 mod http;
 pub(crate) mod load;
 pub(crate) mod network;
+mod node;
 mod ports;
 mod preload;
 mod process;
@@ -21,8 +22,9 @@ pub(crate) mod tls;
 mod wait;
 
 pub(crate) use anvil::Anvil;
-pub(crate) use cluster::{Cluster, Node, Options, config, identity, node_at, quantity, unpack};
+pub(crate) use cluster::{Cluster, Options, config, identity, quantity, unpack};
 pub(crate) use http::{CallError, Connection};
+pub(crate) use node::{Node, node_at};
 pub(crate) use ports::free_ports;
 pub(crate) use preload::preloaded;
 pub(crate) use process::{Ended, PATIENCE, Program, assert_refused, program_under_test, run};

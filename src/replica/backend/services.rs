@@ -172,8 +172,11 @@ impl Replica {
                 .iter()
                 .flat_map(|chains| chains.pruning_warnings()),
         );
+        if !self.0.log.view().leads() {
+            pruning.clear();
+        }
         clocks
-            .chain(pruning.into_iter().filter(|_| self.0.log.view().leads()))
+            .chain(pruning)
             .chain(shared.chains.iter().flat_map(|set| set.shortages(shared)))
             .chain(
                 self.0

@@ -4,6 +4,7 @@
 mod attempts;
 mod branch;
 mod chaos;
+mod durations;
 pub(crate) mod forking;
 mod observer;
 mod peers;
@@ -26,8 +27,8 @@ use crate::{
     shared::{PATIENCE_MS, Shared},
     upstream::Upstream,
 };
-use alloy::consensus::Transaction as _;
 use attempts::Attempts;
+use durations::mining_ms;
 use futures::{
     FutureExt as _,
     channel::oneshot,
@@ -38,7 +39,6 @@ use praline_chain::{
     command::{Action, Command, Extension, Growth, Outcome, Write},
     facts::{Certainty, FactKey, Speculation},
     limits::NodeLimits,
-    load::LoadStep,
     session::Anchor,
 };
 use praline_consensus::{LeaderView, MAX_ENTRY_BYTES};
@@ -64,14 +64,6 @@ const FORWARDED_BYTES_MAX: usize = 2 * MAX_ENTRY_BYTES + (64 << 10);
 pub(super) const FORWARDED_TOTAL_MAX: usize = 256 << 20;
 /// The time in which a leader must confirm its leadership, before a client gets the error that its write is unfinished.
 const LEADER_CHECK: Duration = Duration::from_millis(300);
-/// The longest execution time of a transaction, whatever its gas limit.
-const EXECUTION_MS_MAX: u64 = 60_000;
-/// The gas that a slow machine executes in a millisecond.
-const GAS_PER_MS_LEAST: u64 = 5_000;
-/// The bytes of a dump that a slow machine loads in a millisecond.
-const LOAD_BYTES_PER_MS_LEAST: u64 = 500;
-/// The time that a slow machine needs for an almost empty block.
-const MINING_MS_PER_BLOCK: u64 = 10;
 
 /// Sends writes to the leader.
 #[derive(Clone, Debug)]
@@ -572,32 +564,3 @@ async fn outcome_of(
         Either::Right((Err(error), _)) => Some(Err(error)),
     }
 }
-
-/// Returns the execution time of a write that mines. A client that requests many blocks waits longer.
-fn mining_ms(write: &Write) -> u64 {
-    let execution = |gas: u64| (gas / GAS_PER_MS_LEAST).min(EXECUTION_MS_MAX);
-    match write {
-        Write::Transaction(transaction) => execution(transaction.envelope.gas_limit()),
-        Write::Unsigned(request) | Write::Permitted { request, .. } => {
-            execution(request.gas.unwrap_or_default())
-        }
-        Write::Mine { count, .. } => count.saturating_mul(MINING_MS_PER_BLOCK),
-        Write::MineRange { .. } => EXECUTION_MS_MAX,
-        Write::Import(blocks) => {
-            // The headers come from outside and have not been checked.
-            let gas = blocks.iter().map(|block| block.header.gas_used);
-            let gas = gas.fold(0, u64::saturating_add);
-            let empty = (blocks.len() as u64).saturating_mul(MINING_MS_PER_BLOCK);
-            empty.saturating_add(gas / GAS_PER_MS_LEAST)
-        }
-        Write::Reorg { depth, .. } => depth.saturating_mul(MINING_MS_PER_BLOCK),
-        Write::Load(part) | Write::LoadFirst { part, .. } => {
-            let bytes: usize = part.steps.iter().map(LoadStep::size).sum();
-            bytes as u64 / LOAD_BYTES_PER_MS_LEAST
-        }
-        _ => 0,
-    }
-}
-
-#[cfg(test)]
-mod tests;

@@ -6,7 +6,8 @@ use praline_chain::baseline::BaselineChange;
 
 #[tokio::test]
 async fn an_interrupted_save_can_be_repeated_but_a_finished_one_stays() {
-    let (main, side) = (cluster(), cluster());
+    let main = cluster();
+    let side = cluster();
     let chains: [(&str, &dyn Backend); 2] = [("main", main.node(2)), ("side", side.node(2))];
     let save = BaselineChange::Save {
         replaces: false,

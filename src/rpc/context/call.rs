@@ -230,8 +230,10 @@ impl Call {
 
     /// Returns the result of the reported run that this one repeats, unless this one lacks facts.
     pub(crate) fn first_run(&self) -> Option<&RpcResult> {
-        let has_result = self.missing.as_ref().is_none_or(MissingFacts::has_result);
-        self.first_run.as_deref().filter(|_| has_result)
+        if !self.missing.as_ref().is_none_or(MissingFacts::has_result) {
+            return None;
+        }
+        self.first_run.as_deref()
     }
 
     /// Returns a copy of this call that records missing facts. If it records any, its result must be discarded.

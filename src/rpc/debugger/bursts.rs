@@ -215,7 +215,9 @@ async fn watch(context: Arc<Context>, running: Arc<Running>, _place: OwnedSemaph
     } = running.lock().take().unwrap_or_default();
     printer.bursts.0.lock().running = Weak::new();
     list_in_background(&context, waiting, None);
-    if let Some(Print(print)) = printer.stack_traces.as_ref().filter(|_| counted > 0) {
+    if let Some(Print(print)) = &printer.stack_traces
+        && counted > 0
+    {
         print(&format!(
             "More than {RATE} calls failed in a second, so from then on only the first of each \
              kind was explained. Further failures: {counted}"

@@ -106,10 +106,11 @@ pub(crate) async fn begin(call: &Call, mut failure: Failure) -> Explanation {
         Ok(captured) => captured,
         Err(error) => {
             let printer = &call.context.printer;
-            let print = printer
-                .stack_traces
-                .as_ref()
-                .filter(|_| !printer.is_narrated());
+            let print = if printer.is_narrated() {
+                None
+            } else {
+                printer.stack_traces.as_ref()
+            };
             let _ = sender.send(prevented(call, &error, print));
             return explanation;
         }

@@ -247,7 +247,8 @@ pub(crate) async fn print_inside_success(
     explanation: Option<Explanation>,
     message: String,
 ) {
-    if let Some(explanation) = explanation.filter(|_| call.is_reported())
+    if let Some(explanation) = explanation
+        && call.is_reported()
         && let Some(narrator) = &call.context.printer.narrator
     {
         let method = call.method;

@@ -196,7 +196,9 @@ impl Narration {
                     Some((_, leader)) => narrator.block_by(leader, &block, &reports),
                     None => narrator.block(&block, &reports),
                 }
-                if let Some(reason) = obstacle.filter(|_| context.printer.is_narrated()) {
+                if let Some(reason) = obstacle
+                    && context.printer.is_narrated()
+                {
                     let subject = format_args!("some failures of block {}", block.header.number);
                     context.printer.print_obstacle(subject, &reason);
                 }

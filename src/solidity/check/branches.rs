@@ -124,8 +124,12 @@ impl<'a> Site<'a> {
             _ if self.panic().is_some() => None,
             // Another check inside the condition may have failed: the compiler's, or an inlined
             // one.
-            Some(("require" | "assert", check)) => condition_of(check)
-                .filter(|_| self.has_error_of(check) || self.is_jump_of(jump, check)),
+            Some(("require" | "assert", check))
+                if self.has_error_of(check) || self.is_jump_of(jump, check) =>
+            {
+                condition_of(check)
+            }
+            Some(("require" | "assert", _)) => None,
             Some(("revert", _)) => return self.guard(&around, jump),
             _ if self.fails_either_way(jump) => return None,
             _ => None,

@@ -223,8 +223,11 @@ pub(super) fn sides_differ(code: &[u8], [taken, other]: [usize; 2]) -> bool {
     let mut way = HashMap::<usize, Vec<Walk>>::new();
     let mut result = None;
     let result_of = |walk: &Walk| {
-        walk.stored
-            .filter(|_| code.get(walk.pc) == Some(&op::RETURN))
+        if code.get(walk.pc) == Some(&op::RETURN) {
+            walk.stored
+        } else {
+            None
+        }
     };
     Walk::with_initial_words(taken).advance(code, |walk| {
         way.entry(walk.pc).or_default().push(walk.clone());

@@ -218,7 +218,7 @@ impl<'a> Counted<'a> {
         // lcov has no function and no branch without its line.
         let count_of = |node: usize, line: usize| {
             let is_decided = lines.get(&line).is_some_and(|count| !count.undecided);
-            Count::new(self.hits(node).filter(|_| is_decided))
+            Count::new(if is_decided { self.hits(node) } else { None })
         };
         let branches = self.branches(count_of);
         let mut coverage = FileCoverage {

@@ -172,7 +172,10 @@ fn returned_by<'a>(
     });
     let mut visible = named.filter(|(_, scope)| is_visible(scope));
 
-    let (function, scope) = visible.next().filter(|_| visible.next().is_none())?;
+    let (function, scope) = visible.next()?;
+    if visible.next().is_some() {
+        return None;
+    }
     match &scope.source.body_tokens(function)[..] {
         [(_, "return"), value @ .., (_, ";"), _] => {
             Some((value.iter().map(|it| it.1).collect(), scope))

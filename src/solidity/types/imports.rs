@@ -107,6 +107,7 @@ impl<'a> NamedTypes<'a> {
             .max()
             .filter(|count| *count > 0)?;
         let mut best = self.sources().filter(|source| common(source) == longest);
-        best.next().filter(|_| best.next().is_none())
+        let only = best.next()?;
+        best.next().is_none().then_some(only)
     }
 }

@@ -52,12 +52,16 @@ impl<'a> Target<'a> {
         if let Some(name) = rest.strip_prefix(chaos::PREFIX) {
             return Self::Chaos(name);
         }
-        match pool::instance_of(rest).filter(|_| shared.settings().numbered_branches) {
+        let has_pool = shared.settings().numbered_branches;
+        let instance = if has_pool {
+            pool::instance_of(rest)
+        } else {
+            None
+        };
+        match instance {
             Some((name, "")) => Self::Instance(name),
             Some((name, command)) => Self::Command(name, command),
-            None if shared.settings().numbered_branches && pool::is_of_lease(rest) => {
-                Self::Lease(rest)
-            }
+            None if has_pool && pool::is_of_lease(rest) => Self::Lease(rest),
             // A client has appended an empty name.
             None if [branches::PREFIX, chaos::PREFIX]
                 .iter()

@@ -61,7 +61,9 @@ impl<'a> Names<'a> {
         file: usize,
         caller: Option<Id>,
     ) -> bool {
-        let first = first.filter(|_| !found.is_empty());
+        if found.is_empty() {
+            return false;
+        }
         let Some(given) = first.and_then(|first| self.type_of(first, file, caller)) else {
             return false;
         };
@@ -102,9 +104,8 @@ impl<'a> Names<'a> {
         let mut known: Option<Resolved<'a>> = None;
         for (name, indexes) in &variable.path {
             let mut next = match (known, &variable.local) {
-                (Some(owner), _) => self
-                    .member(owner.scope?, Some(owner.name), name)
-                    .filter(|_| owner.depth == 0)?,
+                (Some(owner), _) if owner.depth > 0 => return None,
+                (Some(owner), _) => self.member(owner.scope?, Some(owner.name), name)?,
                 (None, Some(local)) => self.resolve(local, self.scope_of(file, caller)),
                 (None, None) => {
                     let bases = self.lines.get(&caller?).into_iter().flatten();
