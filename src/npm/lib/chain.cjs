@@ -8,7 +8,7 @@ const { bridge } = require('./bridge.cjs');
 const { storageFlags } = require('./branch-flags.cjs');
 const { configText, keepClock, makeKeys, recall, remember } = require('./config.cjs');
 const { defaultsBeside, flagValue, isGanache, isLikeGanache } = require('./defaults.cjs');
-const { post, startThread } = require('./network.cjs');
+const { needsThread, post, startThread } = require('./network.cjs');
 const { NodeProcess, makeFolder, removeFolder } = require('./node-process.cjs');
 const { GANACHE_OPTIONS, OptionError, readOptions } = require('./options.cjs');
 const { Provider } = require('./provider.cjs');
@@ -188,7 +188,7 @@ function privateProvider(options, habits) {
   const made = chain.makeProvider();
   // As in ganache, the node starts at once; if that fails, the first request rejects.
   chain.start().catch(() => {});
-  startThread();
+  if (needsThread()) startThread();
   return made;
 }
 

@@ -132,6 +132,9 @@ function isNetworkUntouched() {
   );
 }
 
+/** Returns whether a WebSocket needs the thread. Beside a DOM, Jest replaces `ws` with a stub. */
+const needsThread = () => !isNetworkUntouched() || 'window' in globalThis;
+
 /** @type {(address: {host: string, port: number}) => Duplex} Opens a TCP connection. */
 function connect(address) {
   if (isNetworkUntouched()) return new net.Socket().setNoDelay().connect(address);
@@ -156,4 +159,4 @@ function connect(address) {
   return stream;
 }
 
-module.exports = { Job, connect, isNetworkUntouched, post, socketInThread, startThread };
+module.exports = { Job, connect, needsThread, post, socketInThread, startThread };

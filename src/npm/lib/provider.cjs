@@ -10,8 +10,8 @@ const { isUint8Array } = require('node:util').types;
 const { Emitter } = require('./emitter.cjs');
 const { EventOrder, WRITES } = require('./event-order.cjs');
 const { MissedHeads } = require('./missed-heads.cjs');
-const { socketInThread } = require('./network.cjs');
 const { OptionError } = require('./options.cjs');
+const { openSocket } = require('./socket.cjs');
 const { setTimeout } = require('./timers.cjs');
 const { VmEvents } = require('./vm/events.cjs');
 
@@ -46,7 +46,7 @@ function toParameter(key, converted) {
 
 class Connection {
   /** @param listeners `onNotification`, `onError` and `onClose`, which are called only after `opened` */
-  constructor(openSocket, address, origin, { onNotification, onError, onClose }) {
+  constructor(address, origin, { onNotification, onError, onClose }) {
     this.pending = new Map();
     this.lastId = 0;
     this.awaitedEvents = 0;
@@ -139,9 +139,8 @@ class Provider extends Emitter {
    * @param logged returns a promise that resolves when the logger has the node's lines so far
    * @param hasBufferStack whether the stack of a step has buffers, as in ganache's older versions
    * @param origin the `Origin` header of the socket
-   * @param openSocket has the form of `socketInThread`
    */
-  constructor({ start, stop, options, initialAccounts, delaysEvents = true, isLikeGanache = false, hasBufferStack = false, isSequential = false, logged = async () => {}, origin = '', openSocket = socketInThread }) {
+  constructor({ start, stop, options, initialAccounts, delaysEvents = true, isLikeGanache = false, hasBufferStack = false, isSequential = false, logged = async () => {}, origin = '' }) {
     super();
     Object.assign(this, { _start: start, _stop: stop, _options: options, _initialAccounts: initialAccounts });
     this._connection = undefined;
@@ -153,7 +152,6 @@ class Provider extends Emitter {
     this._isSequential = isSequential;
     this._logged = logged;
     this._origin = origin;
-    this._openSocket = openSocket;
     this._lastWrite = undefined;
     // Programs pass this method on without its object.
     this.disconnect = this.disconnect.bind(this);
@@ -184,7 +182,7 @@ class Provider extends Emitter {
 
   async _open() {
     const address = await this._start();
-    const connection = new Connection(this._openSocket, address, this._origin, {
+    const connection = new Connection(address, this._origin, {
       onNotification: (message) => this._receive(message),
       onError: (error) => emitError(this, error),
       onClose: (why) => {

@@ -15,7 +15,6 @@ const { NodeProcess, makeFolder, removeFolder } = require('../node-process.cjs')
 const { Provider } = require('../provider.cjs');
 const { privatePath } = require('../secrets.cjs');
 const { warn, withoutOwnSettings } = require('./settings.cjs');
-const { openSocket } = require('./socket.cjs');
 
 /** The variable with the URL at which workers ask for a node. */
 const OWNER = 'PRALINE_HARDHAT_OWNER';
@@ -46,7 +45,7 @@ const logged = new Set();
  */
 function providerAt(address, isQuiet = false) {
   const origin = isQuiet ? new URL(`http://${address}`).origin : '';
-  return new Provider({ start: async () => address, stop() {}, options() {}, initialAccounts() {}, delaysEvents: false, origin, openSocket });
+  return new Provider({ start: async () => address, stop() {}, options() {}, initialAccounts() {}, delaysEvents: false, origin });
 }
 
 /** @type {(order: Order, flags: string[]) => Promise<Node>} */
