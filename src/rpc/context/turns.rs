@@ -1,11 +1,13 @@
 //! Keeps the calls of a gateway's socket in their order, without running them one at a time.
 //!
 //! *Invariant.* Reads run beside reads, and sends beside sends, which they follow to the leader in
-//! their order. Every other call waits for all calls before it, and holds back those behind it.
+//! their order. Cheats that change different values of accounts run beside each other, too. Every
+//! other call waits for all calls before it, and holds back those behind it.
 
 use alloy::primitives::{Address, U256};
 use futures::future::poll_fn;
 use parking_lot::Mutex;
+use praline_chain::command::{Cheat, Write};
 use praline_types::{MemberId, Term};
 use std::{
     collections::BTreeMap,
@@ -21,6 +23,10 @@ pub(crate) enum Stage {
     Preparing,
     /// Its transaction is on its way.
     Sent,
+    /// It has a cheat for an account that is not on its way yet.
+    Cheating,
+    /// That cheat is on its way.
+    CheatSent,
     Alone,
 }
 
@@ -34,6 +40,9 @@ pub(crate) struct Footprint {
     pub(crate) runs_code: bool,
 }
 
+/// The value that a cheat changes: a slot of an account, or else its balance, nonce or code.
+type Target = (Address, Option<U256>);
+
 /// A leader with its term.
 pub(crate) type Leadership = (Option<MemberId>, Term);
 
@@ -46,7 +55,9 @@ struct Queue {
     places: BTreeMap<u64, Place>,
     /// The calls whose transactions are on their way.
     sent: BTreeMap<u64, Footprint>,
-    /// The last call that has sent its transaction.
+    /// The calls whose cheats are on their way.
+    cheats: BTreeMap<u64, Target>,
+    /// The last call that has sent its transaction or its cheat.
     last_sent: u64,
     /// The leader that the first of the transactions on their way was sent to.
     receiver: Leadership,
@@ -79,6 +90,7 @@ impl Turns {
         turn.until_earlier_are(match stage {
             Stage::Reading => &[Stage::Reading],
             Stage::Preparing => &[Stage::Preparing, Stage::Sent],
+            Stage::Cheating => &[Stage::CheatSent],
             _ => &[],
         })
         .await;
@@ -125,6 +137,30 @@ impl Turn {
         queue.set(self.call, Stage::Sent);
     }
 
+    /// Waits for the earlier cheats if one of them changes the same value as this call's write, and
+    /// then lets the next cheat follow. The others commute with it, so a retry may reorder them.
+    pub(crate) async fn pass_cheat(&self, write: Option<&Write>) {
+        if self.first_stage != Stage::Cheating {
+            return;
+        }
+        let Some(target) = write.and_then(target_of) else {
+            return self.until_earlier_are(&[]).await;
+        };
+        let is_taken = self
+            .queue
+            .lock()
+            .cheats
+            .values()
+            .any(|sent| *sent == target);
+        self.until_earlier_are(if is_taken { &[] } else { &[Stage::CheatSent] })
+            .await;
+
+        let mut queue = self.queue.lock();
+        queue.cheats.insert(self.call, target);
+        queue.last_sent = self.call;
+        queue.set(self.call, Stage::CheatSent);
+    }
+
     /// Returns whether several transactions are on their way to a leader that has been replaced.
     /// If each of them found the new leader by itself, they could change their order.
     pub(crate) fn is_order_at_risk(&self, leadership: Leadership) -> bool {
@@ -137,14 +173,29 @@ impl Turn {
         let mut queue = self.queue.lock();
         queue.places.remove(&self.call);
         queue.sent.remove(&self.call);
+        queue.cheats.remove(&self.call);
         queue.wake();
     }
 
-    /// Holds the later calls back for good. Returns whether one of them has sent a transaction.
+    /// Holds the later calls back for good. Returns whether one of them has sent its write.
     pub(crate) fn block(&self) -> bool {
         let mut queue = self.queue.lock();
         queue.set(self.call, Stage::Alone);
         queue.last_sent > self.call
+    }
+}
+
+fn target_of(write: &Write) -> Option<Target> {
+    let Write::Cheat(cheat) = write else {
+        return None;
+    };
+    match cheat {
+        Cheat::SetStorageAt { address, slot, .. } => Some((*address, Some(*slot))),
+        Cheat::SetBalance { address, .. }
+        | Cheat::AddBalance { address, .. }
+        | Cheat::SetNonce { address, .. }
+        | Cheat::SetCode { address, .. } => Some((*address, None)),
+        _ => None,
     }
 }
 
@@ -169,5 +220,38 @@ impl Queue {
                 earlier.push(place.stage);
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+
+    use super::*;
+    use futures::FutureExt as _;
+
+    #[test]
+    fn a_cheat_waits_only_for_cheats_of_the_same_value_and_holds_back_other_calls() {
+        let turns = Turns::default();
+        let begin = |call, stage| turns.take(call, stage).now_or_never();
+        let passes = |turn: &Turn, slot: u64| {
+            let write = Write::Cheat(Cheat::SetStorageAt {
+                address: Address::ZERO,
+                slot: U256::from(slot),
+                value: U256::ONE,
+            });
+            turn.pass_cheat(Some(&write)).now_or_never().is_some()
+        };
+
+        let first = begin(1, Stage::Cheating).unwrap();
+        assert!(passes(&first, 7));
+        let second = begin(2, Stage::Cheating).unwrap();
+        assert!(passes(&second, 8));
+        let third = begin(3, Stage::Cheating).unwrap();
+        assert!(!passes(&third, 7));
+        first.end();
+        second.end();
+        assert!(passes(&third, 7));
+        assert!(begin(4, Stage::Reading).is_none());
     }
 }

@@ -190,6 +190,11 @@ impl Call {
             {
                 return written;
             }
+            if let Some(attempt) = &self.caller.attempt
+                && let Some(turn) = &attempt.turn
+            {
+                turn.pass_cheat(command.as_write()).await;
+            }
             writer
                 .pass_on(id, command.with_rules(self.rules.to_vec()))
                 .await

@@ -139,6 +139,40 @@ test('concurrent sends share entries, and keep their order through faults (safet
   }
 });
 
+test('concurrent cheats leave the last value of each slot, through faults (safety)', async (t) => {
+  const cluster = await Cluster.start(t);
+  const { call } = await openSocket(cluster.url);
+  const word = (number) => `0x${number.toString(16).padStart(64, '0')}`;
+  let value = 0;
+  let balance = 0;
+
+  for (const fault of ['none', ...FAULTS]) {
+    const used = await memberBehind(call);
+    await rpc(cluster.members[used], 'cluster_transferLeader', [`node${((used + 1) % 3) + 1}`]);
+    await rpc(cluster.members[used], 'cluster_delay', [25]);
+    const wanted = [];
+    const cheats = [];
+    let striking;
+    for (let index = 0; index < 120; index += 1) {
+      wanted[index % 40] = word(++value);
+      cheats.push(call('anvil_setStorageAt', LOGGER, word(index % 40), word(value)));
+      if (index % 20) continue;
+      cheats.push(call('anvil_addBalance', LOGGER, '0x1'));
+      balance += 1;
+      await sleep(20);
+      if (fault !== 'none' && index === 60) striking = cluster.strike(fault, used);
+    }
+
+    await Promise.all(cheats);
+    const read = (_, slot) => call('eth_getStorageAt', LOGGER, word(slot), 'latest');
+    assert.deepEqual(await Promise.all(wanted.map(read)), wanted, fault);
+    assert.equal(Number(await call('eth_getBalance', LOGGER, 'latest')), balance, fault);
+    const repair = await striking;
+    await repair?.();
+    await rpc(cluster.url, 'cluster_heal');
+  }
+});
+
 test('a send sees the effects of the sends before it', async (t) => {
   const cluster = await Cluster.start(t);
   const { call } = await openSocket(cluster.url);

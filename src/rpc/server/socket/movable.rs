@@ -23,9 +23,9 @@ use praline_types::LogIndex;
 use std::sync::Arc;
 use tokio::{task::coop::unconstrained, time::timeout};
 
-/// The size of the largest send that runs beside others. A leader takes large messages of its peers
-/// on other threads, where small ones can overtake them.
-const SHARED_SEND_BYTES_MAX: usize = 8 << 10;
+/// The size of the largest write that runs beside others. A leader takes large messages of its
+/// peers on other threads, where small ones can overtake them.
+const SHARED_WRITE_BYTES_MAX: usize = 8 << 10;
 
 /// The calls of a gateway's socket.
 #[derive(Debug)]
@@ -89,8 +89,8 @@ impl Movable {
             }
             endpoint.dispatch(&text, &caller).await
         };
-        let reply = if stage == Stage::Preparing {
-            // A forced yield on the way to the leader would let the next send overtake this one.
+        let reply = if matches!(stage, Stage::Preparing | Stage::Cheating) {
+            // A forced yield on the way to the leader would let the next write overtake this one.
             unconstrained(handling).await
         } else {
             handling.await
@@ -110,11 +110,11 @@ fn first_stage(message: &[u8], limits: &Limits) -> Stage {
     let mut kinds = calls
         .iter()
         .filter_map(|(_, method)| Some((*method)?.concurrency));
+    let is_small_call = calls.len() == 1 && message.len() <= SHARED_WRITE_BYTES_MAX;
     match kinds.find(|kind| *kind != Concurrency::Reads) {
         None => Stage::Reading,
-        Some(Concurrency::Sends) if calls.len() == 1 && message.len() <= SHARED_SEND_BYTES_MAX => {
-            Stage::Preparing
-        }
+        Some(Concurrency::Sends) if is_small_call => Stage::Preparing,
+        Some(Concurrency::AccountCheats) if is_small_call => Stage::Cheating,
         Some(_) => Stage::Alone,
     }
 }
