@@ -224,7 +224,8 @@ test_with_pauses() {
 test_whole_sweeps() {
     local -x PRALINE_SIM_SAMPLE=all PRALINE_SIM_SEEDS=0-300
     count_rust_tests cargo test --locked --no-fail-fast -p simulator &&
-        rust_tests --test cluster -- archive_nodes_give_right_answers forks_dumps_and_restarts
+        rust_tests --test cluster -- archive_nodes_give_right_answers forks_dumps_and_restarts &&
+        PRALINE_MODEL_UNSHARED=1 rust_tests --test cluster -- forks_dumps_and_restarts
 }
 
 # There are about 300 methods, and each run of the workflow sends other requests.

@@ -116,7 +116,7 @@ export const workloads = {
   traces: { title: "`trace_transaction` for each of a block's N transactions", sizes: [100, 1000], counted: 100, prepare: traced(parityTrace, 1) },
   'call-traces': { title: "`callTracer` for each of a block's N transactions", sizes: [100, 1000], anvilMax: 100, prepare: traced(callTrace, 1) },
   load: {
-    title: 'loading N accounts and N slots',
+    title: 'loading N accounts and N slots, and the next block',
     sizes: [50_000],
     counted: 2000,
     async prepare(url, size) {
@@ -127,6 +127,8 @@ export const workloads = {
       const dump = `0x${gzipSync(JSON.stringify({ block: null, best_block_number: null, accounts })).toString('hex')}`;
       return async () => {
         await rpc(url, 'anvil_loadState', [dump]);
+        // anvil hashes the loaded state only for this block.
+        await rpc(url, 'evm_mine');
         assert.equal(await rpc(url, 'eth_getBalance', [address(size - 1), 'latest']), '0x1');
         assert.equal(await rpc(url, 'eth_getStorageAt', [COUNTER, word(size - 1), 'latest']), word(size));
       };
@@ -143,6 +145,23 @@ export const workloads = {
         await repeat(5, () => transact(url, { from, to: COUNTER, data: word(size), gas: hex(150_000_000) }));
         assert.equal(await rpc(url, 'eth_getStorageAt', [COUNTER, word(size), 'latest']), word(5));
       };
+    },
+  },
+  execution: {
+    title: 'N transactions that each compute with 14 million gas',
+    sizes: [10],
+    async prepare(url, size) {
+      // Squares a number 300,000 times.
+      await rpc(url, 'anvil_setCode', [COUNTER, '0x620493e05b80800250600190038060045700']);
+      return () => repeat(size, () => transact(url, { from, to: COUNTER, gas: hex(20_000_000) }));
+    },
+  },
+  'many-logs': {
+    title: 'N transactions that each emit 1,000 logs',
+    sizes: [100],
+    async prepare(url, size) {
+      await rpc(url, 'anvil_setCode', [COUNTER, '0x6103e85b808060205fa26001900380600357']);
+      return () => repeat(size, () => transact(url, { from, to: COUNTER, gas: hex(5_000_000) }));
     },
   },
   snapshots: {

@@ -4,7 +4,8 @@
 
 use crate::{
     api::ChainEvent,
-    shared::{Built, Next, Shared},
+    results::Computed,
+    shared::Shared,
     snapshot::{self, StoredChain, WireStored},
 };
 use alloy::primitives::keccak256;
@@ -67,26 +68,24 @@ impl Applier {
             chains.apply(&self.shared, (number, payload.0.slice_ref(entry)), at.term)?;
             return Ok(chain.skip());
         }
-        let mut applied = if let Some(built) = self.shared.take_built(payload) {
-            let Built {
-                digest,
-                entry,
-                blocks,
-                next,
-                ..
-            } = built;
-            self.check_history(&entry)?;
-            match next {
-                Some(Next::Mined(next)) => chain.take_over(&entry, blocks, next),
-                Some(Next::Loaded(applied)) if entry.base == chain.position() => *applied,
-                Some(Next::Loaded(_)) => chain.skip(),
-                None => chain.apply_built(&entry, blocks, digest).map_err(fatal)?,
+        let (envelope, computed) = match self.shared.results.take(payload) {
+            Some(executed) => (executed.envelope, Some(executed.computed)),
+            None => (Arc::new(Envelope::decode(&payload.0).map_err(fatal)?), None),
+        };
+        let entry = &envelope.entry;
+        self.check_history(entry)?;
+
+        let is_same_chain = entry.base == chain.position() && is_replicated_whole(&chain);
+        let mut applied = match computed {
+            Some(Computed::Applied(applied)) if is_same_chain => applied,
+            Some(Computed::Blocks(blocks, digest)) => {
+                chain.apply_built(entry, blocks, digest).map_err(fatal)?
             }
-        } else {
-            self.execute(chain, payload, at)?
+            _ => self.execute(&chain, &envelope, payload, at)?,
         };
         if !applied.skipped {
             applied.chain.set_log_position(at);
+            self.follow_extension(envelope.extension.as_ref(), at)?;
             if let Some(change) = Envelope::contracts_in(&payload.0) {
                 let (archive, version) = (&self.shared.archive, applied.chain.version());
                 block_in_place(|| archive.change_contracts(&change, version)).map_err(fatal)?;
@@ -95,58 +94,41 @@ impl Applier {
         Ok(applied)
     }
 
-    /// Executes an entry that was not built here.
+    /// Executes an entry, and compares its blocks with the leader's.
     fn execute(
         &self,
-        mut chain: Arc<Chain>,
+        chain: &Chain,
+        envelope: &Envelope,
         payload: &Payload,
         at: LogPosition,
     ) -> Result<Applied, ApplicationError> {
-        let work = self
-            .shared
-            .siblings
-            .get()
-            .and_then(|siblings| siblings.take(payload));
-        let digest = work
-            .as_ref()
-            .map_or_else(|| keccak256(&payload.0), |work| work.digest);
-        let envelope = match work.as_ref().and_then(|work| work.load.clone()) {
-            Some(entry) => Envelope {
-                entry,
-                extension: None,
-            },
-            None => Envelope::decode(&payload.0).map_err(fatal)?,
-        };
-        if let Some(work) = work {
-            Arc::make_mut(&mut chain).expect_states(Some(Arc::clone(&work.states)));
-        }
-        self.check_history(&envelope.entry)?;
-        let history = &*self.shared.archive;
-        let is_long = chain.takes_long(&envelope);
-        let mut applied = block_in_place_if(is_long, || {
-            chain.apply_envelope(&envelope, digest, at, history)
-        })
-        .map_err(|error| {
+        let applied = block_in_place_if(chain.takes_long(envelope), || {
+            chain.apply_envelope(envelope, keccak256(&payload.0), at, &*self.shared.archive)
+        });
+        applied.map_err(|error| {
             if let ApplyError::Divergence(divergence) = &error {
                 let divergence = Arc::new((**divergence).clone());
                 (self.shared.events)(ChainEvent::Diverged(divergence));
             }
             fatal(error)
-        })?;
-        match &envelope.extension {
-            _ if applied.skipped => {}
-            Some(Extension::Traces(traces)) => history.add_traces(traces),
-            Some(Extension::Chaos(step)) => self.shared.chaos_urls.applied(step),
-            Some(Extension::Catalogue(change)) => {
-                let chains = self.shared.chains.as_ref();
-                chains
-                    .map_or(Ok(()), |chains| chains.follow(change, at.index))
-                    .map_err(fatal)?;
+        })
+    }
+
+    /// Makes the changes of an entry that lie outside the chain's value.
+    fn follow_extension(
+        &self,
+        extension: Option<&Extension>,
+        at: LogPosition,
+    ) -> Result<(), ApplicationError> {
+        match (extension, &self.shared.chains) {
+            (Some(Extension::Traces(traces)), _) => self.shared.archive.add_traces(traces),
+            (Some(Extension::Chaos(step)), _) => self.shared.chaos_urls.applied(step),
+            (Some(Extension::Catalogue(change)), Some(chains)) => {
+                chains.follow(change, at.index).map_err(fatal)?;
             }
             _ => {}
         }
-        applied.chain.expect_states(None);
-        Ok(applied)
+        Ok(())
     }
 
     /// Applies an entry of a named chain. Only one with an effect counts, so that a repeated entry changes nothing.
@@ -179,6 +161,14 @@ impl Applier {
         })
     }
 
+    fn unite_with_siblings(&self, chain: Chain) -> Arc<Chain> {
+        let chain = Arc::new(chain);
+        match self.shared.siblings.get() {
+            Some(siblings) if is_replicated_whole(&chain) => siblings.unite(chain),
+            _ => chain,
+        }
+    }
+
     fn publish(
         &mut self,
         applied: Applied,
@@ -194,7 +184,7 @@ impl Applier {
             skipped,
         } = applied;
         changes.log_index = at.index;
-        let chain = Arc::new(chain);
+        let chain = self.unite_with_siblings(chain);
         self.stored = AppliedState {
             position: Some(at),
             record: record.to_vec(),
@@ -266,6 +256,9 @@ impl Applier {
         copy: &dyn SnapshotSource,
     ) -> Result<(), ApplicationError> {
         self.replace(copy)?;
+        if let Some(siblings) = self.shared.siblings.get() {
+            siblings.lend_state(&self.shared.archive);
+        }
         let (chain, in_copy, positions) = load(&self.spec, &self.shared)?
             .ok_or_else(|| ApplicationError("the peer's snapshot has no chain".to_owned()))?;
         if in_copy.position != stored.position {
@@ -338,15 +331,9 @@ impl Application for Applier {
                 .unwrap_or_else(|| block_in_place(|| lock.lock()))
         });
         let is_long = payload.is_some_and(|payload| payload.0.len() > LONG_BYTES);
-        let applied = block_in_place_if(is_long, || {
-            let mut applied = match payload {
-                Some(payload) => self.run(payload, position)?,
-                None => self.shared.head().skip(),
-            };
-            if let Some(siblings) = self.shared.siblings.get() {
-                siblings.share(&mut applied.chain, &self.shared.archive);
-            }
-            Ok::<_, ApplicationError>(applied)
+        let applied = block_in_place_if(is_long, || match payload {
+            Some(payload) => self.run(payload, position),
+            None => Ok(self.shared.head().skip()),
         })?;
         self.publish(applied, payload, position, &record)
     }
@@ -398,6 +385,12 @@ fn load(
     shared: &Shared,
 ) -> Result<Option<(Chain, AppliedState, Positions)>, ApplicationError> {
     snapshot::load(spec, &shared.archive).map_err(fatal)
+}
+
+/// Returns whether a sibling's chain can take the place of this one. A directory of version 0.1 has
+/// an instance id that other members may lack, until it is in the log.
+fn is_replicated_whole(chain: &Chain) -> bool {
+    chain.unshared_instance().is_none()
 }
 
 fn fatal(error: impl fmt::Display) -> ApplicationError {

@@ -12,8 +12,8 @@
 //! *Invariant.* The log is read before the consensus starts. Afterwards a lost log would look like a purged one.
 
 use crate::{
-    EventSink, MemberParts, MemberSettings, MembersChange, Prepared, RaftLog, Replica, StartError,
-    members::follow::follow_members, prepare,
+    EventSink, MemberParts, MemberSettings, MembersChange, Prepared, RaftLog, Replica, Siblings,
+    StartError, members::follow::follow_members, prepare,
 };
 use alloy::primitives::Bytes;
 use futures::future::BoxFuture;
@@ -130,17 +130,26 @@ pub struct RunningMember<RT: AsyncRuntime> {
 }
 
 impl<RT: AsyncRuntime> OpenedMember<RT> {
-    /// Opens a member's storage, or begins a new chain in it.
+    /// Opens a member's storage, or begins a new chain in it. The member shares the memory of its
+    /// state with its `siblings`.
     pub async fn open(
         settings: Arc<MemberSettings>,
         storage: Arc<dyn MemberStorage<RT>>,
         events: EventSink,
+        siblings: Option<&Siblings>,
     ) -> Result<Self, AssembleError> {
         discard_backup(&*storage).await?;
         let archive = Arc::new(Archive::new(storage.open_chain()?));
         let mut spec = Arc::clone(&settings.spec);
         Arc::make_mut(&mut spec).local = settings.local;
+        if let Some(siblings) = siblings {
+            siblings.lend_state(&archive);
+        }
         let prepared = prepare(spec, Arc::clone(&archive), events)?;
+        if let Some(siblings) = siblings {
+            // The next member may open its storage before this one has applied anything.
+            siblings.unite(prepared.chain());
+        }
         prepared.configure(&settings);
         // This check comes before any change of the log, which may be intact and belong to this cluster.
         if is_mixed(storage.cluster()?, prepared.applied_state()) {

@@ -35,6 +35,7 @@ pub mod peers;
 mod policy;
 mod producer;
 mod read_index;
+mod results;
 mod router;
 mod shared;
 mod siblings;

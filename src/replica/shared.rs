@@ -10,24 +10,20 @@ use crate::{
     environment::{Environment, MemoryUse},
     peers::Listener,
     policy::ChainPolicy,
+    results::{Executed, Results},
     siblings::Siblings,
 };
 use alloy::primitives::B256;
 use parking_lot::{Mutex, MutexGuard, RwLock, RwLockReadGuard};
 use pending_requests::PendingRequests;
 use praline_chain::{
-    AdvancedChain, BuiltBlock, Chain, ChainPoint, Difference, Divergence, Positions,
+    Chain, ChainPoint, Difference, Divergence, Positions,
     archive::{Archive, StoreError},
-    command::Entry,
     pruning::KeepHistory,
 };
 use praline_consensus::Progress;
-use praline_types::{
-    Payload,
-    failpoint::{self, Failpoint},
-};
+use praline_types::failpoint::{self, Failpoint};
 use std::{
-    collections::VecDeque,
     fmt,
     sync::{
         Arc, OnceLock, Weak,
@@ -41,36 +37,8 @@ pub type EventSink = Box<dyn Fn(ChainEvent) + Send + Sync>;
 /// Runs after the [`EventSink`] has received an event. The function must not block.
 pub type EventHook = Box<dyn Fn() + Send + Sync>;
 
-/// The number of locally built blocks that may wait for their commit. Beyond it, the oldest is executed again.
-const BUILT_MAX: usize = 1024;
-
 /// The time for which a request waits for a deleted chain, whose last entries may still answer it.
 pub(super) const PATIENCE_MS: u64 = 1_000;
-
-/// The leader's own result of an entry.
-#[derive(Debug)]
-#[allow(clippy::large_enum_variant)] // the large variant is the common one
-pub(super) enum Next {
-    /// The result of an entry with blocks.
-    Mined(AdvancedChain),
-    /// The result of a part of a dump, or of a batch of cheats.
-    Loaded(Box<praline_chain::Applied>),
-}
-
-/// An entry that was executed here.
-#[derive(Debug)]
-pub(super) struct Built {
-    /// The entry as it is in the log.
-    pub(super) payload: Payload,
-    /// The Keccak-256 of the payload.
-    pub(super) digest: B256,
-    /// The entry.
-    pub(super) entry: Entry,
-    /// Its blocks.
-    pub(super) blocks: Vec<BuiltBlock>,
-    /// The chain after the entry, unless that chain holds log positions that are not known yet.
-    pub(super) next: Option<Next>,
-}
 
 /// The chain after the last applied entry, and its earlier positions.
 #[derive(Clone)]
@@ -84,7 +52,7 @@ pub(super) struct Shared {
     head: RwLock<Applied>,
     /// Held by the applier while the archive is ahead of the head.
     pub(super) publishing: Mutex<()>,
-    built: Mutex<VecDeque<Built>>,
+    pub(super) results: Results,
     pub(super) archive: Arc<Archive>,
     pub(super) outcomes: PendingRequests,
     pub(super) applied: Progress,
@@ -157,7 +125,7 @@ impl Shared {
                 positions,
             }),
             publishing: Mutex::default(),
-            built: Mutex::default(),
+            results: Results::default(),
             archive,
             outcomes: PendingRequests::default(),
             applied,
@@ -339,24 +307,13 @@ impl Shared {
         divergence
     }
 
-    /// Stores the blocks that the producer built, for the applier.
-    pub(super) fn put_built(&self, built: Built) {
-        if let Some(siblings) = self.siblings.get() {
-            siblings.offer(&built);
+    /// Keeps the producer's result of an entry for the appliers of this process.
+    pub(super) fn offer(&self, executed: Executed) {
+        let executed = Arc::new(executed);
+        match self.siblings.get() {
+            Some(siblings) => siblings.offer(&executed),
+            None => self.results.put(executed),
         }
-        let mut queue = self.built.lock();
-        if queue.len() >= BUILT_MAX {
-            queue.pop_front();
-        }
-        queue.push_back(built);
-    }
-
-    /// Takes an entry that was built here. Older ones were lost with a leadership: they are dropped.
-    pub(super) fn take_built(&self, payload: &Payload) -> Option<Built> {
-        let mut queue = self.built.lock();
-        let place = queue.iter().position(|built| built.payload == *payload)?;
-        queue.drain(..place);
-        queue.pop_front()
     }
 }
 

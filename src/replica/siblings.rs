@@ -1,57 +1,50 @@
-//! Lets the members of one process do equal, pure work once, and keep equal states in memory once.
+//! Lets the members of one process execute each entry once, and keep each chain in memory once.
 //!
-//! *Invariant.* A member takes a sibling's trie, with its hashes, only after it has executed the entry itself and found
-//! all values equal. So a difference between members shows as it does between processes.
+//! *Invariant.* A member takes a sibling's work only for the same bytes on a chain with the same
+//! [position](Chain::position). It still applies each entry in its own turn, and to its own store.
 
-use crate::shared::Built;
-use alloy::primitives::B256;
+use crate::{results::Executed, shared::Shared};
 use parking_lot::{Mutex, RwLock};
 use praline_chain::{
     Chain,
     archive::{Archive, SharedRows},
-    command::{Body, Entry},
-    state::State,
 };
-use praline_types::{MemberId, Payload};
+use praline_types::MemberId;
 use std::{
-    collections::{BTreeMap, VecDeque},
+    collections::BTreeMap,
     sync::{Arc, Weak},
 };
 
-/// The number of entries whose work is kept. A sibling that is further behind does it again.
-const OFFERS_MAX: usize = 16;
-
-/// The members of one cluster that run in this process. Clones share them. The references are weak, because a killed
-/// member must release its files.
+/// The members of one cluster that run in this process, on one of its chains. Clones share them.
 #[derive(Clone, Debug, Default)]
 pub struct Siblings(Arc<Inner>);
 
+/// The references are weak, because a killed member must release its files and its memory.
 #[derive(Debug, Default)]
 struct Inner {
-    members: RwLock<BTreeMap<MemberId, Weak<Archive>>>,
-    /// The leader's work, each with the number of siblings that have yet to take it.
-    offers: Mutex<VecDeque<(Arc<Work>, usize)>>,
+    members: RwLock<BTreeMap<MemberId, Weak<Shared>>>,
+    /// The head of the member that is furthest ahead.
+    newest: Mutex<Weak<Chain>>,
     rows: SharedRows,
-}
-
-/// What the leader has computed for an entry.
-#[derive(Debug)]
-pub(crate) struct Work {
-    payload: Payload,
-    pub(crate) digest: B256,
-    /// The decoded entry, if it is a part of a dump.
-    pub(crate) load: Option<Entry>,
-    /// The state after each of its blocks, by number.
-    pub(crate) states: Arc<BTreeMap<u64, State>>,
+    /// The same members on the named chains, by their numbers.
+    named: Mutex<BTreeMap<u64, Weak<Self>>>,
 }
 
 impl Siblings {
-    pub(crate) fn insert(&self, member: MemberId, archive: &Arc<Archive>) {
-        archive.share_rows(self.0.rows.clone());
-        self.0
-            .members
-            .write()
-            .insert(member, Arc::downgrade(archive));
+    /// Returns the members that have a named chain in memory.
+    pub(crate) fn of_named_chain(&self, number: u64) -> Self {
+        let mut named = self.0.named.lock();
+        named.retain(|_, siblings| siblings.strong_count() > 0);
+        let siblings = named.get(&number).and_then(Weak::upgrade);
+        let siblings = siblings.unwrap_or_default();
+        named.insert(number, Arc::downgrade(&siblings));
+        Self(siblings)
+    }
+
+    pub(crate) fn insert(&self, member: MemberId, shared: &Arc<Shared>) {
+        shared.archive.share_rows(self.0.rows.clone());
+        let mut members = self.0.members.write();
+        members.insert(member, Arc::downgrade(shared));
     }
 
     /// Returns whether a member runs in this process.
@@ -59,63 +52,35 @@ impl Siblings {
         let members = self.0.members.read();
         members
             .get(&member)
-            .is_some_and(|archive| archive.strong_count() > 0)
+            .is_some_and(|shared| shared.strong_count() > 0)
     }
 
-    /// Keeps the leader's work on an entry for the other members.
-    pub(crate) fn offer(&self, built: &Built) {
-        let running = self
-            .0
-            .members
-            .read()
-            .values()
-            .filter(|archive| archive.strong_count() > 0)
-            .count();
-        if running < 2 {
-            return;
+    /// Gives the leader's result of an entry to all members, including the leader.
+    pub(crate) fn offer(&self, executed: &Arc<Executed>) {
+        for shared in self.0.members.read().values().filter_map(Weak::upgrade) {
+            shared.results.put(Arc::clone(executed));
         }
-        let work = Work {
-            payload: built.payload.clone(),
-            digest: built.digest,
-            load: matches!(built.entry.body, Body::Load(_)).then(|| built.entry.clone()),
-            states: Arc::new(
-                built
-                    .blocks
-                    .iter()
-                    .map(praline_chain::BuiltBlock::numbered_state)
-                    .collect(),
-            ),
-        };
-        let mut offers = self.0.offers.lock();
-        if offers.len() == OFFERS_MAX {
-            offers.pop_front();
-        }
-        offers.push_back((Arc::new(work), running - 1));
     }
 
-    /// Returns the leader's work on an entry with exactly these bytes.
-    pub(crate) fn take(&self, payload: &Payload) -> Option<Arc<Work>> {
-        let mut offers = self.0.offers.lock();
-        let place = offers
-            .iter()
-            .position(|(work, _)| work.payload == *payload)?;
-        let (work, takers) = &mut offers[place];
-        let work = Arc::clone(work);
-        *takers -= 1;
-        if *takers == 0 {
-            // All siblings are past the earlier entries, too.
-            offers.drain(..=place);
+    /// Lets a member that is about to read its store share the state of the newest head.
+    pub(crate) fn lend_state(&self, archive: &Archive) {
+        let newest = self.0.newest.lock().upgrade();
+        // Building on a genesis state would only be slower.
+        if let Some(chain) = newest.filter(|chain| chain.version() > 0) {
+            archive.lend_state(chain.state());
         }
-        Some(work)
     }
 
-    /// Replaces the trie of a chain that a member has just computed by that of a sibling which was faster.
-    pub(crate) fn share(&self, chain: &mut Chain, own: &Arc<Archive>) {
-        let state = (self.0.members.read().values())
-            .filter(|other| other.as_ptr() != Arc::as_ptr(own))
-            .find_map(|other| other.upgrade()?.recent_state(chain.version()));
-        if let Some(state) = state {
-            chain.share_state(&state);
+    /// Returns a sibling's head if it is the same chain, and otherwise this one.
+    pub(crate) fn unite(&self, own: Arc<Chain>) -> Arc<Chain> {
+        let mut newest = self.0.newest.lock();
+        match newest.upgrade() {
+            Some(other) if other.position() == own.position() => other,
+            Some(other) if other.version() > own.version() => own,
+            _ => {
+                *newest = Arc::downgrade(&own);
+                own
+            }
         }
     }
 }

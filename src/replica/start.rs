@@ -136,7 +136,7 @@ impl Prepared {
     ) -> Replica {
         let shared = self.shared;
         if let Some(siblings) = parts.siblings {
-            siblings.insert(config.id, &shared.archive);
+            siblings.insert(config.id, &shared);
             shared.siblings.get_or_init(|| siblings);
         }
         let (main, cluster) = match beside {

@@ -201,7 +201,7 @@ async fn open(
         // There may be no subscribers.
         let _ = sender.send(event);
     });
-    OpenedMember::open(settings, Arc::new(TabStorage(files.clone())), sink).await
+    OpenedMember::open(settings, Arc::new(TabStorage(files.clone())), sink, None).await
 }
 
 /// Starts fault injection, if the cluster allows it. The page terminates the worker when a client kills the member.

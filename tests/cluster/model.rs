@@ -12,6 +12,8 @@
 //! ```sh
 //! PRALINE_MODEL_SEEDS=100..400 cargo test --test cluster model::
 //! ```
+//!
+//! With `PRALINE_MODEL_UNSHARED`, each of the three members executes every entry itself.
 
 mod branches;
 mod chaos;
@@ -66,7 +68,12 @@ impl<'a> World<'a> {
         let (network, flags) = steps::setting(dir, dice).await;
         let often = "[storage]\nsnapshot_interval_entries = 10\n";
         fs::write(dir.join("often.toml"), often).unwrap();
-        let steady = with(&flags, &["--data-dir", "steady"]);
+        let mut steady = with(&flags, &["--data-dir", "steady"]);
+        if std::env::var_os("PRALINE_MODEL_UNSHARED").is_some() {
+            let unshared = "[cluster]\nexecute_on_each_member = true\n";
+            fs::write(dir.join("unshared.toml"), unshared).unwrap();
+            steady.extend(["--config", "unshared.toml"]);
+        }
         let (steady, crashing) = tokio::join!(
             Running::start(dir, 3, &steady),
             start_crashing(dir, &flags, None)

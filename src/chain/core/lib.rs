@@ -72,7 +72,7 @@ pub use praline_chain_hot::{cancel, limits, node_limits};
 pub use rejection::Rejection;
 pub use replication::{
     appendix,
-    apply::{AdvancedChain, Applied, ApplyError},
+    apply::{Applied, ApplyError},
     checkpoint::{CheckpointError, CheckpointSummary, with_suspended_tokens, without_plain_keys},
     divergence::Divergence,
     footprint::Footprint,
@@ -101,8 +101,6 @@ pub struct Chain {
     settings: settings::Settings,
     snapshots: cheats::snapshot::Snapshots,
     sessions: session::Sessions,
-    /// The states that another member has computed for the next blocks; see [`Chain::expect_states`].
-    expected: Option<Arc<std::collections::BTreeMap<u64, state::State>>>,
     /// A cache that all versions and branches of the chain share. No result depends on it.
     slot_changes: Arc<block::SlotChangeCache>,
     /// See [`Chain::blocks_since_transactions`]. It is not stored, and no entry depends on it.
@@ -168,7 +166,6 @@ impl Chain {
             settings: settings::Settings::new(&spec),
             snapshots: cheats::snapshot::Snapshots::default(),
             sessions: session::Sessions::default(),
-            expected: None,
             slot_changes: Arc::default(),
             last_busy_block: None,
             kv_entries: kv::KvEntries::default(),

@@ -46,20 +46,6 @@ impl TrieValue for Slot {
     }
 }
 
-/// Returns whether two tries have the same accounts and slots. Nothing is hashed.
-pub fn are_equal(one: &Trie<Account>, other: &Trie<Account>) -> bool {
-    let mut is_equal = true;
-    one.compare(other, &mut |one, other| match one.zip(other) {
-        Some((one, other)) if one.info == other.info => {
-            one.storage.compare(&other.storage, &mut |one, other| {
-                is_equal &= one.map(|slot| slot.value) == other.map(|slot| slot.value);
-            });
-        }
-        _ => is_equal = false,
-    });
-    is_equal
-}
-
 /// The number of hashes in the cache, of 128 bytes each.
 #[cfg(feature = "native-crypto")]
 const CACHED_HASHES: usize = 8192;

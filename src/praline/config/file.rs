@@ -59,6 +59,7 @@ pub(super) struct ClusterSection {
     pub(super) founders: Option<String>,
     pub(super) first_rules: Option<String>,
     pub(super) bootstrap_majority: bool,
+    pub(super) execute_on_each_member: bool,
     pub(super) keep_wallets: bool,
     #[serde(deserialize_with = "list")]
     pub(super) chains: Option<Vec<String>>,

@@ -26,6 +26,11 @@ const TAB_CHECKPOINT_BYTES: u64 = 4 << 20;
 const TAB_KEPT_ENTRIES: u64 = 1000;
 
 impl Config {
+    /// Returns whether the members of one process take each other's results.
+    pub(crate) fn shares_work(&self) -> bool {
+        !self.cluster.execute_on_each_member
+    }
+
     /// Returns the settings of a native member.
     pub(crate) fn member_settings(&self, id: MemberId) -> MemberSettings {
         let usual = ChainSettings::default();

@@ -45,7 +45,7 @@ const OWNERS: &[(&str, Owner, &str)] = &[
     ("cluster", COPIED, "heartbeat_interval_ms election_timeout_min_ms election_timeout_max_ms write_timeout_ms reads chain_idle_seconds \
         chains_memory_bytes_max"),
     ("cluster", COMPARED, "keep_wallets"),
-    ("cluster", PRIVATE, "bootstrap_majority founders first_rules"),
+    ("cluster", PRIVATE, "bootstrap_majority execute_on_each_member founders first_rules"),
     ("chain", Owner::Genesis, "chain_id hardfork network genesis_file genesis_as base_fee genesis_timestamp genesis_number clock \
         difficulty create2_deployer code_size_limit initcode_size_limit memory_limit_bytes enforce_block_gas_limit \
         enforce_transaction_gas_limit"),

@@ -89,10 +89,12 @@ pub(super) async fn assemble(
     };
     let events = broadcast::Sender::new(EVENTS_MAX);
     let shown_events = ShownEvents::default();
+    let siblings = config.shares_work().then_some(process.siblings);
     let opened = OpenedMember::open(
         Arc::new(settings_at(config, member, &data, process)),
         Arc::new(NodeStorage::new(&data)),
         event_sink(&events, &shown_events, data.path()),
+        siblings,
     );
     let opened = opened.await.map_err(|error| refused(&name, error))?;
     check_key(config, me, &data, opened.prepared())?;
@@ -117,7 +119,7 @@ pub(super) async fn assemble(
         sign: Some(signer(config, me).map_err(failed)?),
         upstream: Some(Arc::clone(process.upstream)),
         networks: process.networks.clone(),
-        siblings: Some(process.siblings.clone()),
+        siblings: siblings.cloned(),
     };
     let on_change = Box::new(connection_updates(faults.clone(), net.clone()));
     let running = praline_native::start_replica(started, parts, on_change);
@@ -128,6 +130,7 @@ pub(super) async fn assemble(
     let output = NodeOutput::new(config, &name, process.printer, process.output);
     let mut rpc = rpc_config(config, me, (listeners.rpc, listeners.more_rpc), &output);
     rpc.faults = faults;
+    rpc.dir = data.path().map(ToOwned::to_owned);
     let collector = NodeCollector::start(consensus.clone(), net.clone());
     rpc.collectors = vec![Box::new(collector)];
     let failure = watch_failures(consensus.clone(), flush_failure, data.path());

@@ -319,8 +319,10 @@ impl ChainSet {
             let account = (Arc::clone(&self.ledger), chain.number);
             Arc::new(Network::new(upstream, recipe, account))
         };
+        let siblings = main.shared.siblings.get();
         let parts = MemberParts {
             upstream: upstream.cloned().map(network),
+            siblings: siblings.map(|siblings| siblings.of_named_chain(chain.number)),
             ..MemberParts::new(Arc::new(BranchEnvironment {
                 node: Arc::clone(&main.environment),
             }))

@@ -16,7 +16,7 @@ use super::{
     tip::Tip,
     too_large,
 };
-use crate::{message::Submitted, pace::Commit, shared::Built};
+use crate::{message::Submitted, pace::Commit, results::Executed};
 use alloy::primitives::{Bytes, keccak256};
 use futures::{FutureExt as _, future::BoxFuture, stream::FuturesUnordered};
 use praline_chain::{
@@ -318,14 +318,10 @@ impl Committer {
         if bytes.len() + Envelope::NAMED_BYTES * usize::from(shared.is_named) > MAX_ENTRY_BYTES {
             return self.refuse_entry(&envelope.entry, &too_large(bytes.len()));
         }
-        let (digest, advanced) = block_in_place_if(is_long, || {
-            let digest = keccak256(&bytes);
-            (
-                digest,
-                tip.advance(&envelope, &built, digest, &*shared.archive),
-            )
+        let advanced = block_in_place_if(is_long, || {
+            tip.advance(&envelope, built, keccak256(&bytes), &*shared.archive)
         });
-        let next = advanced.map_err(|error| {
+        let computed = advanced.map_err(|error| {
             tracing::error!(%error, "cannot execute an entry on the leader's own chain");
             self.tip = None;
             Refusal::Unavailable
@@ -337,14 +333,16 @@ impl Committer {
                 envelope.extension,
                 Some(Extension::Refresh(_) | Extension::RefreshOnward(_))
             );
-        let executed = Built {
-            payload: Payload(Bytes::from(bytes)),
-            digest,
-            entry: envelope.entry,
-            blocks: built,
-            next,
-        };
-        self.hand_to_log(executed, share);
+        let payload = Payload(Bytes::from(bytes));
+        let envelope = Arc::new(envelope);
+        if let Some(computed) = computed {
+            self.node.shared.offer(Executed {
+                payload: payload.clone(),
+                envelope: Arc::clone(&envelope),
+                computed,
+            });
+        }
+        self.hand_to_log(&envelope.entry, payload, share);
 
         if moves_fork {
             // Nodes fetch missing facts for their applied chain, so that must have the new fork
@@ -358,19 +356,20 @@ impl Committer {
         Ok(())
     }
 
-    /// Passes an entry that the tip has executed to the log, and its results to the applier.
-    fn hand_to_log(&mut self, executed: Built, share: Option<OwnedSemaphorePermit>) {
-        let replies = self.take_replies(&executed.entry);
-        let first = executed.entry.answers.first();
+    /// Passes an entry that the tip has executed to the log.
+    fn hand_to_log(
+        &mut self,
+        entry: &Entry,
+        payload: Payload,
+        share: Option<OwnedSemaphorePermit>,
+    ) {
+        let replies = self.take_replies(entry);
+        let first = entry.answers.first();
         let first = first.map(|answer| (answer.request, answer.complete));
         if let Some(chain) = self.tip.as_ref().map(Tip::chain) {
-            self.notes.drafts.note_entry(&executed.entry.body, chain);
+            self.notes.drafts.note_entry(&entry.body, chain);
         }
 
-        let payload = executed.payload.clone();
-        if !executed.blocks.is_empty() || executed.next.is_some() {
-            self.node.shared.put_built(executed);
-        }
         let committed = self.node.log.propose(payload).shared();
         if let Some((pace, share)) = self.node.pace.as_ref().zip(share) {
             pace.hold(committed.clone(), share);

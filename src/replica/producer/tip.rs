@@ -1,12 +1,8 @@
 //! Keeps the leader's speculative chain.
 
-use crate::shared::Next;
+use crate::results::Computed;
 use alloy::primitives::B256;
-use praline_chain::{
-    ApplyError, BuiltBlock, Chain,
-    command::{Body, Envelope, Extension},
-    history::History,
-};
+use praline_chain::{ApplyError, BuiltBlock, Chain, command::Envelope, history::History};
 use praline_types::{LogPosition, Term};
 
 /// The chain after all entries in flight.
@@ -40,31 +36,31 @@ impl Tip {
         }
     }
 
-    /// Executes the next entry. Its log position is not known yet, and nothing on the tip depends on it. Returns the
-    /// result if the applier can use it.
+    /// Executes the next entry, and returns what the appliers can use of that. The entry's log
+    /// position is not known yet, and no block depends on it.
     pub(super) fn advance(
         &mut self,
         envelope: &Envelope,
-        built: &[BuiltBlock],
+        built: Vec<BuiltBlock>,
         digest: B256,
         history: &dyn History,
-    ) -> Result<Option<Next>, ApplyError> {
+    ) -> Result<Option<Computed>, ApplyError> {
         let entry = &envelope.entry;
-        if built.is_empty() {
+        self.lacks_positions |= entry.body.keeps_position();
+        let mut blocks = None;
+        let applied = if built.is_empty() {
             let at = LogPosition::default();
-            let applied = self.chain.apply_envelope(envelope, digest, at, history)?;
-            self.chain = applied.chain.clone();
-            self.lacks_positions |= entry.body.keeps_position();
-            // These entries are long, and applying them changes nothing but the chain.
-            let is_reused = matches!(entry.body, Body::Load(_))
-                || matches!(envelope.extension, Some(Extension::AccountCheats(_)));
-            let is_usable = is_reused && !self.lacks_positions;
-            return Ok(is_usable.then(|| Next::Loaded(Box::new(applied))));
+            self.chain.apply_envelope(envelope, digest, at, history)?
+        } else {
+            if self.lacks_positions {
+                blocks = Some(Computed::Blocks(built.clone(), digest));
+            }
+            self.chain.apply_built(entry, built, digest)?
+        };
+        self.chain = applied.chain.clone();
+        if self.lacks_positions {
+            return Ok(blocks);
         }
-        let next = self.chain.advance(entry, built, digest)?;
-        if let Some((chain, _)) = &next {
-            self.chain = chain.clone();
-        }
-        Ok(next.filter(|_| !self.lacks_positions).map(Next::Mined))
+        Ok(Some(Computed::Applied(applied)))
     }
 }

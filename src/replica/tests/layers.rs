@@ -14,6 +14,7 @@ const LAYERS: [&[&str]; 6] = [
         "log",
         "message",
         "outcomes",
+        "results",
         "upstream",
     ],
     // The cluster, without any chain.

@@ -212,6 +212,7 @@ pub(crate) async fn start(
         Arc::new(common.settings(hardware.id, members.clone())),
         Arc::new(storage),
         Box::new(move |event| newest.record(&event)),
+        None,
     );
     let opened = opened.await.map_err(text)?;
     let applier = opened.prepared().applier();

@@ -40,16 +40,6 @@ struct FirstChanges {
 }
 
 impl Archive {
-    /// Returns the whole state at a version, if that is one of the newest.
-    pub fn recent_state(&self, version: u64) -> Option<State> {
-        let inner = self.read();
-        let recent = inner
-            .recent
-            .iter()
-            .rfind(|recent| recent.version == version);
-        recent.map(|recent| recent.state.clone())
-    }
-
     /// Returns the highest version up to `until` that has changed a slot, with the value before it.
     pub(crate) fn last_slot_change(
         &self,

@@ -10,12 +10,15 @@ use super::{
 };
 use crate::{
     facts::Facts,
-    state::{AccountInfo, State, StateBuilder, StorageBuilder},
+    state::{
+        AccountInfo, State, StateBuilder, StorageBuilder,
+        size::{ACCOUNT_BYTES, SLOT_BYTES},
+    },
 };
 use alloy::primitives::{Address, Bytes};
 use std::{ops::Bound, sync::Arc};
 
-const ALL: KeyRange<'static> = (Bound::Unbounded, Bound::Unbounded);
+pub(super) const ALL: KeyRange<'static> = (Bound::Unbounded, Bound::Unbounded);
 
 /// A key and its value.
 pub(super) type Part = (Vec<u8>, Vec<u8>);
@@ -24,10 +27,11 @@ impl Archive {
     /// Returns the state and the checkpoint of the last flush, if there was one, and checks the state's root.
     pub fn load(&self) -> Result<Option<(State, Vec<u8>)>, StoreError> {
         let _guard = self.flushing.lock();
+        let lent = self.lent_state.lock().take();
         let Some(checkpoint) = self.store.get(Table::Meta, meta::CHECKPOINT)? else {
             return Ok(None);
         };
-        let state = self.read_state()?;
+        let state = self.read_state(lent)?;
         let root = self.store.get(Table::Meta, meta::STATE_ROOT)?;
         let root = root.ok_or_else(|| corrupt(Table::Meta, "the state root is missing"))?;
         if decode_hash(Table::Meta, &root)? != state.root() {
@@ -36,6 +40,24 @@ impl Archive {
         }
         *self.stored_state.lock() = Some(state.clone());
         Ok(Some((state, checkpoint)))
+    }
+
+    /// Estimates the memory of the state that [`Self::load`] returns.
+    pub fn stored_state_bytes(&self) -> Result<usize, StoreError> {
+        let mut bytes = 0;
+        for (table, row_bytes) in [(Table::Accounts, ACCOUNT_BYTES), (Table::Slots, SLOT_BYTES)] {
+            self.store.each(table, ALL, |_, _| {
+                bytes += row_bytes;
+                Ok(())
+            })?;
+        }
+        for table in [Table::Codes, Table::Facts] {
+            self.store.each(table, ALL, |_, value| {
+                bytes += value.len();
+                Ok(())
+            })?;
+        }
+        Ok(bytes)
     }
 
     /// Returns the keys and values in a range that [`super::Checkpoint::write_parts`] has stored.
@@ -56,12 +78,29 @@ impl Archive {
             .transpose()
     }
 
-    fn read_state(&self) -> Result<State, StoreError> {
+    fn read_state(&self, lent: Option<State>) -> Result<State, StoreError> {
         let mut builder = StateBuilder::default();
         self.store.each(Table::Codes, ALL, |_, code| {
             builder.add_code(Bytes::copy_from_slice(code));
             Ok(())
         })?;
+        let state = match lent {
+            Some(lent) => self
+                .read_accounts_like(&lent)?
+                .with_codes_of(&builder.finish()),
+            None => self.read_accounts(builder)?,
+        };
+        let mut facts: Vec<(u64, Arc<Facts>)> = Vec::new();
+        self.store.each(Table::Facts, ALL, |key, value| {
+            let list = postcard::from_bytes(value);
+            let list = list.map_err(|error| corrupt(Table::Facts, error.to_string()))?;
+            facts.push((decode_u64(Table::Facts, key)?, Arc::new(list)));
+            Ok(())
+        })?;
+        Ok(state.with_stored_facts(&facts))
+    }
+
+    fn read_accounts(&self, mut builder: StateBuilder) -> Result<State, StoreError> {
         let mut storages: Vec<(Address, StorageBuilder)> = Vec::new();
         self.store.each(Table::Slots, ALL, |key, value| {
             let (address, slot) = decode_slot_key(key)?;
@@ -82,20 +121,20 @@ impl Archive {
             Ok(())
         })?;
         if storages.peek().is_some() {
-            return Err(corrupt(Table::Slots, "a slot belongs to no account"));
+            return Err(orphaned_slot());
         }
-        let mut facts: Vec<(u64, Arc<Facts>)> = Vec::new();
-        self.store.each(Table::Facts, ALL, |key, value| {
-            let list = postcard::from_bytes(value);
-            let list = list.map_err(|error| corrupt(Table::Facts, error.to_string()))?;
-            facts.push((decode_u64(Table::Facts, key)?, Arc::new(list)));
-            Ok(())
-        })?;
-        Ok(builder.finish().with_stored_facts(&facts))
+        Ok(builder.finish())
     }
 }
 
-fn stored_account(key: &[u8], value: &[u8]) -> Result<(Address, AccountInfo), StoreError> {
+pub(super) fn orphaned_slot() -> StoreError {
+    corrupt(Table::Slots, "a slot belongs to no account")
+}
+
+pub(super) fn stored_account(
+    key: &[u8],
+    value: &[u8],
+) -> Result<(Address, AccountInfo), StoreError> {
     let address = decode_address(Table::Accounts, key)?;
     let info = decode_account(Table::Accounts, value)?
         .ok_or_else(|| corrupt(Table::Accounts, format!("the account {address} is empty")))?;

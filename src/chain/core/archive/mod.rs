@@ -29,6 +29,7 @@ mod history;
 mod hold;
 pub(crate) mod horizon;
 mod layer;
+mod lent;
 mod load;
 mod memory;
 mod nested;
@@ -175,6 +176,8 @@ pub struct Archive {
     /// Whether the store is known to have no entries of named chains that have ended.
     lacks_ended: AtomicBool,
     shared_rows: std::sync::OnceLock<SharedRows>,
+    /// See [`Self::lend_state`].
+    lent_state: Mutex<Option<State>>,
     /// The archives of the named chains in memory, which are swept with this one.
     nested: Mutex<Vec<std::sync::Weak<Self>>>,
     trace_cache: Mutex<traces::TraceCache>,
@@ -230,6 +233,7 @@ impl Archive {
             sweeper: Mutex::default(),
             lacks_ended: AtomicBool::new(false),
             shared_rows: std::sync::OnceLock::new(),
+            lent_state: Mutex::default(),
             nested: Mutex::default(),
             trace_cache: Mutex::default(),
             remembered: remembered::Remembered::default(),
@@ -351,11 +355,6 @@ impl Archive {
         let _one = self.flushing.lock();
         self.write_layers()?;
         self.sweep_step().map(drop)
-    }
-
-    /// Connects this archive with those of the same chain in this process, once.
-    pub fn share_rows(&self, rows: SharedRows) {
-        self.shared_rows.get_or_init(|| rows);
     }
 
     /// Writes the layers. The caller holds the `flushing` lock.

@@ -4,6 +4,7 @@
 //! member with another state has other roots, and so writes its own rows.
 
 use super::{
+    Archive,
     batch::TableChanges,
     layer::Layer,
     store::{Batch, Table},
@@ -30,6 +31,13 @@ type Span = ([B256; 2], Vec<u64>);
 /// The rows of the newest flush. They are kept only while some archive is writing them.
 #[derive(Clone, Debug, Default)]
 pub struct SharedRows(Arc<Mutex<(Span, Vec<Weak<TableChanges>>)>>);
+
+impl Archive {
+    /// Connects this archive with those of the same chain in this process, once.
+    pub fn share_rows(&self, rows: SharedRows) {
+        self.shared_rows.get_or_init(|| rows);
+    }
+}
 
 impl SharedRows {
     /// Fills the tables of the state with another archive's rows, or else by `encode`.

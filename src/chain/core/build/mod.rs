@@ -69,11 +69,6 @@ pub struct BuiltBlock {
 }
 
 impl BuiltBlock {
-    /// Returns the block's number, and the state after it.
-    pub fn numbered_state(&self) -> (u64, State) {
-        (self.block.header.number, self.state.clone())
-    }
-
     /// Returns the block as a log entry carries it.
     pub fn proposal(&self) -> ProposedBlock {
         ProposedBlock {
@@ -259,14 +254,7 @@ impl Chain {
         if !validation.is_import() {
             self.withhold_reward(&header, &mut overlay)?;
         }
-        let (mut state, diff) = overlay.finish();
-        if let Some(expected) = self
-            .expected
-            .as_ref()
-            .and_then(|states| states.get(&header.number))
-        {
-            state.share(expected);
-        }
+        let (state, diff) = overlay.finish();
         seal(&mut header, &executed, &state, transactions_root);
         let block = BlockRecord {
             hash: hash_of(&header),

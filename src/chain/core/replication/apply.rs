@@ -15,7 +15,7 @@ use crate::{
     evm::execute::ExecutionError,
     history::{History, NoHistory},
     rejection::BadBlock,
-    state::{State, StateError, StateRead as _},
+    state::{StateError, StateRead as _},
     work::{self, Work},
 };
 use alloy::primitives::{Address, B256, U256, keccak256};
@@ -39,9 +39,6 @@ pub struct Applied {
     /// Whether the entry was built on another chain than this one, so that nothing changed.
     pub skipped: bool,
 }
-
-/// The chain after an entry, and the requests that the entry finished.
-pub type AdvancedChain = (Chain, Vec<(RequestId, Outcome)>);
 
 /// An error after which a node must stop.
 #[derive(Debug, thiserror::Error)]
@@ -242,69 +239,29 @@ impl Chain {
         built: Vec<BuiltBlock>,
         digest: B256,
     ) -> Result<Applied, StateError> {
-        let next = self.advance(entry, &built, digest)?;
-        Ok(next.map_or_else(|| self.skip(), |next| self.take_over(entry, built, next)))
-    }
-
-    /// Does the same with the result of [`Chain::advance`] for this entry on an equal chain.
-    pub fn take_over(
-        &self,
-        entry: &Entry,
-        built: Vec<BuiltBlock>,
-        (chain, answers): AdvancedChain,
-    ) -> Applied {
         if entry.base != self.position {
-            return self.skip();
+            return Ok(self.skip());
         }
-        let mut changes = StateChanges {
-            version: chain.version,
-            ..StateChanges::default()
-        };
+        let mut chain = self.begin(entry, digest);
+        let mut changes = StateChanges::default();
         for block in built {
+            chain.append_block(&block, entry.proposed_at_ms)?;
             changes.add_block(block);
         }
-        Applied {
+        changes.version = chain.version;
+        Ok(Applied {
+            answers: chain.record_outcomes(entry, &Outcome::Done),
             chain,
             changes,
-            answers,
             admitted: Vec::new(),
             skipped: false,
-        }
-    }
-
-    /// Returns the chain after an entry with these blocks, without the changes for the archive. Returns `None` if the
-    /// entry was built on another chain.
-    pub fn advance(
-        &self,
-        entry: &Entry,
-        built: &[BuiltBlock],
-        digest: B256,
-    ) -> Result<Option<AdvancedChain>, StateError> {
-        if entry.base != self.position {
-            return Ok(None);
-        }
-        let mut next = self.begin(entry, digest);
-        for block in built {
-            next.append_block(block, entry.proposed_at_ms)?;
-        }
-        let answers = next.record_outcomes(entry, &Outcome::Done);
-        Ok(Some((next, answers)))
+        })
     }
 
     /// Sets the log position of the newest entry, which is only known once the entry is committed.
     pub fn set_log_position(&mut self, at: LogPosition) {
         self.last_entry.index = at.index;
         self.last_entry.term = at.term;
-    }
-
-    /// Sets the states that another member has computed, by block number. A block with an equal state reuses its hashes.
-    pub fn expect_states(&mut self, states: Option<Arc<std::collections::BTreeMap<u64, State>>>) {
-        self.expected = states;
-    }
-
-    /// Shares the memory of another member's state, if that equals this chain's.
-    pub fn share_state(&mut self, other: &State) {
-        self.state.share(other);
     }
 
     /// Returns the result of an entry that changes nothing: one for another chain, or one of consensus itself.

@@ -338,7 +338,6 @@ impl Chain {
             settings: wire.settings,
             snapshots: Snapshots::new(live, wire.next_snapshot),
             sessions,
-            expected: None,
             slot_changes: Arc::default(),
             last_busy_block: None,
             tokens: wire.tokens,

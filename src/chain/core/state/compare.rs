@@ -34,11 +34,4 @@ impl State {
             });
         });
     }
-
-    /// Takes the trie of another state if it is equal, so that only one of them stays in memory and is hashed.
-    pub(crate) fn share(&mut self, other: &Self) {
-        if praline_chain_hot::leaf::are_equal(&self.accounts, &other.accounts) {
-            self.accounts = other.accounts.clone();
-        }
-    }
 }

@@ -13,7 +13,7 @@ mod compare;
 mod diff;
 mod known;
 mod overlay;
-mod size;
+pub(crate) mod size;
 #[cfg(test)]
 mod tests;
 mod witness;
@@ -271,6 +271,14 @@ impl State {
     pub(crate) fn with_codes_of(mut self, later: &Self) -> Self {
         self.codes = later.codes.clone();
         self
+    }
+
+    /// Returns the accounts and slots alone, without codes and facts.
+    pub(crate) fn bare(&self) -> Self {
+        Self {
+            accounts: self.accounts.clone(),
+            ..Self::default()
+        }
     }
 
     fn leaf(&self, address: Address) -> Option<&Account> {

@@ -3,9 +3,9 @@
 use super::{State, trie::Trie};
 
 /// The memory of an account's leaf, with its part of the branches.
-const ACCOUNT_BYTES: usize = 280;
+pub(crate) const ACCOUNT_BYTES: usize = 280;
 /// The memory of a slot's leaf, with its part of the branches.
-const SLOT_BYTES: usize = 210;
+pub(crate) const SLOT_BYTES: usize = 210;
 /// The memory of a fact or of a code's entry in their maps.
 const ENTRY_BYTES: usize = 320;
 
