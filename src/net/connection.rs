@@ -12,6 +12,7 @@ use super::{
     executor::{Executor, timeout},
     frame::{FRAME_CONTENT_LIMIT, Message, PriorityQueues, Reassembly, Status, TAG_BYTES, kind},
     handshake::Session,
+    large_messages::LargeMessages,
     limits::{
         IDLE_LIMIT, INBOUND_REQUEST_LIMIT, PENDING_REQUEST_LIMIT, PING_INTERVAL, QUEUE_BYTES_LIMIT,
         SMALL_REQUEST_BYTES,
@@ -475,6 +476,7 @@ pub(super) async fn run(
         noise: Arc::clone(&noise),
         nonce: session.receive_nonce,
         reassembly: Reassembly::new(message_limit_bytes),
+        large_messages: LargeMessages::default(),
         link: Arc::clone(&link),
     };
     link.outbox.outgoing.lock().send_half = Some(SendHalf {
@@ -494,6 +496,7 @@ struct Reader {
     noise: Arc<StatelessTransportState>,
     nonce: u64,
     reassembly: Reassembly,
+    large_messages: LargeMessages,
     link: Arc<Link>,
 }
 
@@ -555,6 +558,8 @@ impl Reader {
                 };
                 link.complete(message.id, response);
             })?;
+            let unfinished = self.reassembly.longest_unfinished();
+            self.large_messages.follow(unfinished, &*link.executor);
         }
         Ok(used)
     }

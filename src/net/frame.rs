@@ -163,6 +163,12 @@ impl Reassembly {
         }
     }
 
+    /// Returns the number of bytes that have arrived of the longest unfinished message.
+    pub(super) fn longest_unfinished(&self) -> usize {
+        let partial = self.partial.iter().flatten();
+        partial.map(|(.., bytes)| bytes.len()).fold(0, usize::max)
+    }
+
     /// Adds a frame's content, and calls `deliver` with each message that it completes.
     pub(super) fn push(
         &mut self,

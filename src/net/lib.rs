@@ -19,6 +19,7 @@ mod dialer;
 mod executor;
 mod frame;
 mod handshake;
+mod large_messages;
 pub mod limiter;
 mod limits;
 mod local_peers;
@@ -36,6 +37,7 @@ pub mod tcp;
 
 pub use circuits::{Circuits, RelayEvent, RelaySocket};
 pub use executor::Executor;
+pub use large_messages::memory_wanted;
 pub use limits::MESSAGE_LIMIT_BYTES;
 pub use local_peers::LocalPeers;
 pub use metrics::{NetMetrics, Refusal};

@@ -73,6 +73,7 @@ pub use server::{
     config::{Hosts, Listen, RpcConfig, ServerConfig, parse_host},
     gateway, page_files,
     reports::Reports,
+    scratch_in,
     serve::serve,
 };
 

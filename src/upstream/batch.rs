@@ -6,7 +6,10 @@ use super::{
     rpc::RpcCall,
 };
 use alloy::primitives::bytes::Bytes;
-use praline_types::parsed_json_bytes;
+use praline_types::{
+    memory::{BUDGET, User},
+    parsed_json_bytes,
+};
 use reqwest::StatusCode;
 use serde::Deserialize;
 use serde_json::value::RawValue;
@@ -73,6 +76,7 @@ impl From<TransportError> for Fault {
             TransportError::Connect(_) => Kind::Down,
             TransportError::Request => Kind::Denied,
             TransportError::TooLarge => Kind::Lasting,
+            TransportError::Memory(shortage) => return shortage.into(),
             _ => Kind::Unknown,
         };
         Self::new(kind, error.to_string())
@@ -87,6 +91,8 @@ pub(crate) fn replies(http: &HttpResponse, open: &[usize]) -> Result<Vec<Reply>,
             "its response has too many values",
         ));
     }
+    // Each result is copied out of the body.
+    let _memory = BUDGET.reserve(User::Responses, http.body.len())?;
     let texts = serde_json::from_slice::<Vec<&RawValue>>(&http.body)
         .or_else(|_| serde_json::from_slice(&http.body).map(|single| vec![single]));
     // Surplus responses are dropped: a parsed one takes much more memory than its shortest JSON.

@@ -2,16 +2,19 @@
 //!
 //! *Invariant.* Known codes and phrases only tune the backoff. An unrecognized error is treated as transient.
 
+use praline_types::memory::Shortage;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use std::time::Duration;
 
 /// The code of a call that has reverted (EIP-1474).
 const REVERTED: i64 = 3;
+/// The code "limit exceeded" of EIP-1474, which providers use for both rates and sizes.
+pub(crate) const LIMIT_EXCEEDED: i64 = -32005;
 /// The codes of an unknown method and of invalid parameters.
 const INVALID_CALL: [i64; 2] = [-32601, -32602];
 /// The codes and phrases of Alchemy, Infura, `QuickNode`, Cloudflare and public nodes that request a pause.
-const LIMIT_CODES: [i64; 6] = [429, -32005, -32007, -32012, -32016, -32055];
+const LIMIT_CODES: [i64; 6] = [429, LIMIT_EXCEEDED, -32007, -32012, -32016, -32055];
 const LIMIT: &[&str] = &[
     "rate limit",
     "rate exceeded",
@@ -122,6 +125,22 @@ pub(crate) fn says(message: &str, phrases: &[&str]) -> bool {
     }
     let words = message.to_lowercase();
     phrases.iter().any(|known| words.contains(known))
+}
+
+impl From<Shortage> for Fault {
+    /// The call counts as refused, so a search continues with smaller pages, and the server does not
+    /// count as failing.
+    fn from(shortage: Shortage) -> Self {
+        let error = RpcFailure {
+            code: LIMIT_EXCEEDED,
+            message: shortage.to_string(),
+            data: None,
+        };
+        Self {
+            error: Some(error),
+            ..Self::new(Kind::Lasting, shortage.to_string())
+        }
+    }
 }
 
 impl From<RpcFailure> for Fault {

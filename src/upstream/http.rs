@@ -6,6 +6,7 @@
 use super::{proxy::Route, secrets::headers, url::UpstreamUrl};
 use alloy::primitives::bytes::Bytes;
 use flate2::read::MultiGzDecoder;
+use praline_types::memory::{BUDGET, Shortage, User};
 use reqwest::{
     Client, RequestBuilder, Response, StatusCode, Url,
     header::{self, HeaderMap, HeaderValue},
@@ -14,7 +15,7 @@ use reqwest::{
 use std::{
     env,
     error::Error,
-    io::Read as _,
+    io::{BufRead as _, BufReader},
     sync::{Arc, LazyLock, OnceLock},
     time::Duration,
 };
@@ -45,6 +46,8 @@ pub(crate) enum TransportError {
     /// A retry cannot succeed.
     #[error("upstream response exceeds {RESPONSE_BYTES_MAX} bytes; narrow the request")]
     TooLarge,
+    #[error(transparent)]
+    Memory(#[from] Shortage),
 }
 
 impl From<reqwest::Error> for TransportError {
@@ -90,10 +93,7 @@ impl HttpResponse {
         }
         let mut body = Vec::new();
         while let Some(chunk) = response.chunk().await.map_err(|_| TransportError::Cut)? {
-            if body.len() + chunk.len() > limit {
-                return Err(TransportError::TooLarge);
-            }
-            body.extend_from_slice(&chunk);
+            append(&mut body, &chunk, limit)?;
         }
         let encoding = response.headers().get(header::CONTENT_ENCODING);
         if encoding.is_some_and(|name| name.as_bytes().eq_ignore_ascii_case(b"gzip"))
@@ -112,12 +112,22 @@ impl HttpResponse {
 /// Decodes all members of a gzip body (RFC 1952, 2.2). reqwest's decoder refuses a second one.
 fn decompressed(gzip: &[u8], limit: usize) -> Result<Vec<u8>, TransportError> {
     let mut body = Vec::new();
-    let mut decoder = MultiGzDecoder::new(gzip).take(limit as u64 + 1);
-    match decoder.read_to_end(&mut body) {
-        Ok(length) if length > limit => Err(TransportError::TooLarge),
-        Ok(_) => Ok(body),
-        Err(_) => Err(TransportError::Gzip),
+    let mut decoder = BufReader::new(MultiGzDecoder::new(gzip));
+    while let part @ [_, ..] = decoder.fill_buf().map_err(|_| TransportError::Gzip)? {
+        append(&mut body, part, limit)?;
+        let length = part.len();
+        decoder.consume(length);
     }
+    Ok(body)
+}
+
+fn append(body: &mut Vec<u8>, part: &[u8], limit: usize) -> Result<(), TransportError> {
+    if body.len() + part.len() > limit {
+        return Err(TransportError::TooLarge);
+    }
+    BUDGET.grow_buffer(body, part.len(), limit, User::Responses)?;
+    body.extend_from_slice(part);
+    Ok(())
 }
 
 /// The connections to a server.

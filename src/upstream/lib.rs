@@ -44,6 +44,7 @@ use praline_chain::{
     facts::{FactKey, Facts},
 };
 use praline_replica::upstream::{ForkTarget, HistoryProof, Upstream, UpstreamError, Worth};
+use praline_types::memory::{BUDGET, User};
 use race::HEAD_START;
 use rpc::{Endpoint, Need, RpcCall};
 use searches::{Search, Searches};
@@ -60,6 +61,9 @@ use tokio::time::timeout;
 
 pub use http::tls_config;
 pub use url::{BadUrl, UpstreamUrl};
+
+/// The number of copies that the cache makes of a response on its way to the disk.
+const CACHED_COPIES: usize = 3;
 
 /// The options of requests to an upstream network.
 #[derive(Clone, PartialEq, Eq)]
@@ -344,6 +348,7 @@ impl Client {
         if is_cached
             && Worth::of_result(&call.method, &response, at) == Worth::Final
             && let Some(cache) = self.cache_for(&endpoint).await
+            && let Ok(_memory) = BUDGET.reserve(User::Responses, CACHED_COPIES * response.len())
         {
             cache.add_response(at.hash, key, response.clone()).await;
         }

@@ -75,7 +75,7 @@ impl Searches {
             .and_then(|list| list.strip_suffix(']'));
         let Some(logs) = logs
             .map(str::trim)
-            .filter(|logs| logs.len() < BYTES_MAX && page.first <= page.last)
+            .filter(|logs| logs.len() < BUDGET.cache_bytes(BYTES_MAX) && page.first <= page.last)
         else {
             return;
         };

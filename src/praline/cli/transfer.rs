@@ -10,7 +10,10 @@ use super::{
 use crate::{
     api::ClusterApiClient as _,
     config::sync_name,
-    node::{dir::new_file::replace, offline::chain_file::BlockReader},
+    node::{
+        dir::new_file::replace,
+        offline::chain_file::{BlockReader, check_file},
+    },
     telemetry::{Printer, Progress},
 };
 use alloy::primitives::{Bytes, U64, hex};
@@ -87,6 +90,7 @@ async fn import_file(flags: &TransferFlags, printer: &Printer) -> Result<(), Tra
         path: flags.file.clone(),
         source,
     };
+    check_file(&flags.file).map_err(unusable)?;
     let file = File::open(&flags.file).map_err(unusable)?;
     let size = file.metadata().map_err(unusable)?.len();
     let mut progress = Progress::new(printer.clone(), "Importing", size);

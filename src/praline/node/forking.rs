@@ -250,7 +250,7 @@ async fn target(config: &Config, dump: Option<&Dump>, backend: &dyn Backend) -> 
         return target.clone();
     };
     let remote = network.base(at(first.number)).await;
-    if remote.is_ok_and(|remote| remote.header == *first) {
+    if remote.is_ok_and(|remote| remote.header == first) {
         return at(first.number);
     }
     first.number.checked_sub(1).map_or(target.clone(), at)

@@ -181,8 +181,12 @@ impl Router {
     async fn load_genesis_file(&self, steps: &mut Steps) -> Result<(), WriteError> {
         let parts = genesis_parts(&self.shared.head(), None)?;
         for part in parts {
-            self.write_after_fork(Write::Load(part), steps.next_id(), WITHOUT_GENESIS)
-                .await?;
+            self.write_after_fork(
+                Write::Load(Arc::new(part)),
+                steps.next_id(),
+                WITHOUT_GENESIS,
+            )
+            .await?;
         }
         Ok(())
     }

@@ -2,17 +2,21 @@
 
 use crate::api::{Backend, ReadError, Unavailable, WriteError};
 use praline_chain::{
-    Chain, ForkRecord, Rejection,
+    ForkRecord, Rejection,
+    archive::Archive,
     command::{Extension, Intent, Outcome, Write},
-    dump::{Dump, DumpError},
+    dump::{Dump, DumpError, LoadMode},
     facts::Certainty,
     genesis_parts,
     history::History as _,
-    load::{LoadPart, LoadStep, STEP_BYTES_MAX, parts},
+    load::{LoadPart, STEP_BYTES_MAX},
     startup::taken,
 };
 use praline_consensus::MAX_ENTRY_BYTES;
-use praline_types::task::block_in_place;
+use praline_types::{
+    memory::{BUDGET, MemoryReservation, Shortage},
+    task::block_in_place,
+};
 use std::sync::Arc;
 
 // A part with one step must fit into an entry.
@@ -20,6 +24,10 @@ const _: () = assert!(STEP_BYTES_MAX + (64 << 10) <= MAX_ENTRY_BYTES);
 
 /// How often a start tries to write a part without a leader. Each attempt waits for a write's timeout.
 const START_TRIES: usize = 60;
+/// A load is faster than the disk, so it waits while more than this is unstored. The limit shrinks
+/// to [`UNSTORED_BYTES_MIN`] in a small process.
+const UNSTORED_BYTES_MAX: usize = 32 << 20;
+const UNSTORED_BYTES_MIN: usize = 4 << 20;
 
 /// The error of loading a dump. Earlier parts stay, and the dump can be loaded again.
 #[derive(Debug, thiserror::Error)]
@@ -27,9 +35,14 @@ pub enum LoadError {
     /// The dump cannot be read.
     #[error(transparent)]
     Dump(#[from] DumpError),
-    /// The dump cannot be loaded.
-    #[error(transparent)]
-    Rejected(#[from] Rejection),
+    /// The process lacks the memory for the loaded chain.
+    #[error("the dump's state needs about {} MiB, and {shortage}", state_bytes.div_ceil(1 << 20))]
+    TooLarge {
+        /// The memory of the accounts and slots that the chain lacks.
+        state_bytes: usize,
+        /// What is missing for those and for the load itself.
+        shortage: Shortage,
+    },
     /// The cluster did not accept a write.
     #[error(transparent)]
     Write(#[from] WriteError),
@@ -41,39 +54,30 @@ impl From<ReadError> for WriteError {
     }
 }
 
-/// Reads a dump and divides it into parts for a chain that is no fork. This expensive step needs no cluster.
-pub fn prepare(dump: &Dump) -> Result<Vec<Arc<LoadPart>>, LoadError> {
-    divided(dump.steps()?)
-}
-
-/// Reads a dump and divides it into parts for this chain, which may be a fork.
-pub fn prepare_for(dump: &Dump, chain: &Chain) -> Result<Vec<Arc<LoadPart>>, LoadError> {
-    divided(dump.steps_for(chain)?)
-}
-
-fn divided(steps: Vec<LoadStep>) -> Result<Vec<Arc<LoadPart>>, LoadError> {
-    Ok(parts(steps)?.into_iter().map(Arc::new).collect())
-}
-
-/// Checks all parts before the first one changes the chain. A fork may lack facts for them, which are fetched later.
-pub fn check(chain: &Chain, parts: &[Arc<LoadPart>]) -> Result<(), Rejection> {
-    for part in parts {
-        match chain.check_load(part) {
-            Ok(()) | Err(Rejection::MissingFacts(_)) => {}
-            refused => return refused,
-        }
+/// Asks for the memory of a whole load, because running out of it would leave a part of the dump in
+/// place of the chain.
+fn reserve_memory(backend: &dyn Backend, dump: &Dump) -> Result<MemoryReservation, LoadError> {
+    let is_in_memory = backend.archive().is_in_memory();
+    let reserve = |state_bytes| BUDGET.reserve_load(state_bytes, dump.entry_bytes(), is_in_memory);
+    if let Ok(memory) = reserve(dump.state_bytes()) {
+        return Ok(memory);
     }
-    Ok(())
+    let state_bytes = block_in_place(|| dump.added_state_bytes(&backend.local()))?;
+    reserve(state_bytes).map_err(|shortage| LoadError::TooLarge {
+        state_bytes,
+        shortage,
+    })
 }
 
 /// Loads a dump at a client's request. A fork of another block of the same network becomes the dump's fork first.
 pub async fn load_dump(backend: &dyn Backend, dump: &Dump) -> Result<(), LoadError> {
     let chain = backend.read().await.map_err(WriteError::from)?;
     let Some(record) = dump.fork().filter(|_| dump.needs_own_fork(&chain)) else {
-        return load_with(backend, dump, Mode::Replace).await;
+        return load_with(backend, dump, LoadMode::Replace, false).await;
     };
-    // A damaged dump must not replace the chain.
-    block_in_place(|| prepare(dump))?;
+    // A damaged or oversized dump must not replace the chain.
+    block_in_place(|| dump.plan(None, LoadMode::Replace))?;
+    reserve_memory(backend, dump)?;
     let mut base = record.base.clone();
     if let (Some(present), Some(_)) = (chain.fork(), &base.network) {
         base.chain_id = present.base.chain_id;
@@ -85,7 +89,7 @@ pub async fn load_dump(backend: &dyn Backend, dump: &Dump) -> Result<(), LoadErr
     backend.write(fork).await?;
     let loading = async {
         complete_fork(backend, record, Some(dump)).await?;
-        load_with(backend, dump, Mode::Replace).await
+        load_with(backend, dump, LoadMode::Replace, false).await
     };
     match loading.await {
         Err(LoadError::Write(error)) => Err(interrupted(error, "its fork").into()),
@@ -105,7 +109,7 @@ pub async fn merge_dump(backend: &dyn Backend, dump: &Dump) -> Result<(), LoadEr
             .submit(Extension::LoadsKeepSnapshots.into(), None)
             .await?;
     }
-    load_with(backend, dump, Mode::Merge { last_kept }).await?;
+    load_with(backend, dump, LoadMode::Merge { last_kept }, false).await?;
     let is_left_out = |(number, hash): &(u64, _)| {
         Some(*number) <= last_kept
             && backend.archive().block_hash(*number).ok().flatten() != Some(*hash)
@@ -132,7 +136,8 @@ pub async fn complete_fork(
     dump: Option<&Dump>,
 ) -> Result<(), WriteError> {
     add_facts(backend, record).await?;
-    load(backend, &genesis_parts(&backend.local(), dump)?).await
+    let parts = genesis_parts(&backend.local(), dump)?;
+    write_parts(backend, parts.into_iter().map(Ok), false).await
 }
 
 /// Returns whether a start's write was refused because the start has no claim on the chain.
@@ -142,47 +147,35 @@ pub fn is_taken(error: &WriteError) -> bool {
 
 /// Loads a dump at a start that has claimed the chain.
 pub async fn load_first(backend: &dyn Backend, dump: &Dump) -> Result<(), LoadError> {
-    load_with(backend, dump, Mode::Start).await
+    load_with(backend, dump, LoadMode::Replace, true).await
 }
 
-/// How a dump meets the chain.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Mode {
-    /// It initializes a new chain.
-    Start,
-    /// Its accounts and blocks replace the chain's.
-    Replace,
-    /// The slots that it lacks stay, and so do the blocks up to `last_kept`.
-    Merge { last_kept: Option<u64> },
-}
-
-async fn load_with(backend: &dyn Backend, dump: &Dump, mode: Mode) -> Result<(), LoadError> {
+async fn load_with(
+    backend: &dyn Backend,
+    dump: &Dump,
+    mode: LoadMode,
+    is_start: bool,
+) -> Result<(), LoadError> {
     if let Some(record) = dump.fork() {
         add_facts(backend, record).await?;
     }
     let chain = backend.read().await.map_err(WriteError::from)?;
-    let (parts, last_kept) = block_in_place(|| match mode {
-        Mode::Merge { last_kept } => {
-            Ok((divided(dump.merging_steps(&chain, last_kept)?)?, last_kept))
-        }
-        Mode::Start | Mode::Replace => prepare_for(dump, &chain).map(|parts| (parts, None)),
-    })?;
-    let is_start = mode == Mode::Start;
-    let write: fn(Arc<LoadPart>) -> Write = if is_start {
-        |part| Write::LoadFirst { part, newest: None }
-    } else {
-        Write::Load
-    };
-    write_parts(backend, &parts, write).await?;
-    for mut traces in block_in_place(|| dump.traces_for(&chain)) {
-        if let Extension::Traces(blocks) = &mut traces {
-            blocks.retain(|(number, _)| Some(*number) > last_kept);
-        }
-        let written = retried(is_start, || backend.submit(traces.clone().into(), None)).await;
+    let plan = block_in_place(|| dump.plan(Some(&chain), mode))?;
+
+    let _memory = reserve_memory(backend, dump)?;
+    write_parts(backend, plan.parts(), is_start).await?;
+    for traces in plan.traces() {
+        let writing = async {
+            let traces = traces.map_err(unreadable)?;
+            retried(is_start, || backend.submit(traces.clone().into(), None)).await
+        };
+        let written = writing.await;
         written.map_err(|error| interrupted(error, "its blocks"))?;
+        wait_for_disk(backend.archive());
     }
     // They would prune the blocks that stay.
-    let marks = last_kept.is_none().then(|| marks_of_pruning(backend, dump));
+    let keeps_blocks = matches!(mode, LoadMode::Merge { last_kept: Some(_) });
+    let marks = (!keeps_blocks).then(|| marks_of_pruning(backend, dump));
     for mark in marks.unwrap_or_default() {
         match retried(is_start, || backend.submit(mark.clone().into(), None)).await {
             // A chain that cannot be pruned that far keeps its gap.
@@ -250,40 +243,52 @@ pub async fn add_facts(backend: &dyn Backend, record: &ForkRecord) -> Result<(),
 }
 
 /// Loads the parts of a dump. Each write has its time limit.
-pub async fn load(backend: &dyn Backend, parts: &[Arc<LoadPart>]) -> Result<(), WriteError> {
-    write_parts(backend, parts, Write::Load).await
-}
-
 async fn write_parts(
     backend: &dyn Backend,
-    parts: &[Arc<LoadPart>],
-    write: fn(Arc<LoadPart>) -> Write,
+    parts: impl ExactSizeIterator<Item = Result<LoadPart, DumpError>> + Clone,
+    is_start: bool,
 ) -> Result<(), WriteError> {
-    // Validate the whole dump before the first change.
-    let chain = backend.read().await?;
-    block_in_place(|| check(&chain, parts))?;
-    // The first round brings the accounts, and the second one their slots.
+    // The first round brings the accounts, and the second one their slots. A part that cannot be
+    // read fails below.
     for _ in 0..2 {
-        let missing = backend
-            .local()
-            .missing_for_load(parts.iter().map(|part| &**part));
+        let missing = backend.local().missing_for_load(parts.clone().flatten());
         if !missing.is_empty() {
             backend.fetch_facts(missing, Certainty::Exact).await?;
         }
     }
-    for (done, part) in parts.iter().enumerate() {
-        let write = write(Arc::clone(part));
-        let is_start = matches!(write, Write::LoadFirst { .. });
-        match retried(is_start, || backend.write(write.clone())).await {
-            Ok(_) => {}
+
+    let count = parts.len();
+    for (done, part) in parts.enumerate() {
+        let writing = async {
+            let part = Arc::new(part.map_err(unreadable)?);
+            let write = if is_start {
+                Write::LoadFirst { part, newest: None }
+            } else {
+                Write::Load(part)
+            };
+            retried(is_start, || backend.write(write.clone())).await
+        };
+        match writing.await {
+            Ok(_) => wait_for_disk(backend.archive()),
             Err(error) if done == 0 => return Err(error),
-            Err(error) => {
-                let done = format!("{done} of its {} parts", parts.len());
-                return Err(interrupted(error, &done));
-            }
+            Err(error) => return Err(interrupted(error, &format!("{done} of its {count} parts"))),
         }
     }
     Ok(())
+}
+
+/// Returns the error for an entry that cannot be read from the dump's temporary file.
+#[expect(clippy::needless_pass_by_value, reason = "it is passed to `map_err`")]
+fn unreadable(error: DumpError) -> WriteError {
+    Rejection::InvalidValue(error.to_string()).into()
+}
+
+fn wait_for_disk(archive: &Archive) {
+    let bytes_max = BUDGET.cache_bytes(UNSTORED_BYTES_MAX);
+    if archive.pending_bytes() > bytes_max.max(UNSTORED_BYTES_MIN) && !archive.is_in_memory() {
+        // The member's own flushes meet the same error, and report it.
+        let _ = block_in_place(|| archive.flush());
+    }
 }
 
 /// Makes a write. A start retries it, because it has no client that would; loading a part twice is harmless.

@@ -3,6 +3,7 @@
 use crate::protocol::error::RpcError;
 use alloy::primitives::hex;
 use futures::future::BoxFuture;
+use praline_chain::dump::Scratch;
 use std::{fmt, time::Duration};
 use tokio::sync::oneshot;
 
@@ -18,6 +19,10 @@ pub trait Host: Send + Sync + fmt::Debug + 'static {
     fn spawn(&self, task: BoxFuture<'static, ()>);
     /// Runs work on a blocking thread, and returns immediately.
     fn spawn_blocking(&self, work: Box<dyn FnOnce() + Send>);
+    /// Returns a temporary file for a dump, if the node has a directory.
+    fn scratch(&self) -> Option<Box<dyn Scratch>> {
+        None
+    }
 }
 
 /// Runs work on a blocking thread, outside of all quotas. Returns `None` if it panics.

@@ -12,7 +12,10 @@ use alloy::{
     primitives::{Bloom, Log},
 };
 use praline_chain::{archive::Order, block::BlockRecord, history::History as _, view::View};
-use praline_types::{ByteBudget, Reservation};
+use praline_types::{
+    ByteBudget, Reservation,
+    memory::{BUDGET, User},
+};
 use std::sync::Arc;
 
 /// The largest range of blocks that is searched without a blocking thread.
@@ -157,6 +160,9 @@ impl Search {
         let filter = &self.filter;
         let accepts = |bloom: &Bloom| filter.may_match(bloom);
         let candidates = self.view.archive().bloom_candidates(from, last, accepts)?;
+        // Between steps the list counts as a response, and this makes it count within one.
+        let memory = BUDGET.holding(User::Responses);
+        let counted_bytes = self.found.len();
         for number in candidates {
             if let Some(block) = self.view.block(BlockId::from(number))? {
                 if !self.has_room_for(&block) {
@@ -164,6 +170,7 @@ impl Search {
                     return self.pause();
                 }
                 self.add(&block)?;
+                memory.set(self.found.capacity() - counted_bytes);
             }
         }
         if last == to {

@@ -11,10 +11,7 @@ use crate::{
         caller::Caller,
     },
     debugger::traces::Deadline,
-    methods::{
-        parse_dump,
-        table::{Method, methods},
-    },
+    methods::table::{Method, methods},
     protocol::{
         error::RpcError,
         format::{Json, Limited, shortage_in},
@@ -24,10 +21,13 @@ use crate::{
 use praline_chain::{
     catalogue::{MAIN, Recipe},
     command::Cheat,
-    dump::{self, DumpError},
+    dump::{self, Dump, DumpError},
 };
-use praline_replica::chains::{ChainCost, ChainError, ChainSummary, Chains, HeldChain, NewChain};
-use praline_types::memory::{MemoryReservation, User};
+use praline_replica::{
+    chains::{ChainCost, ChainError, ChainSummary, Chains, HeldChain, NewChain},
+    load::LoadError,
+};
+use praline_types::memory::User;
 use serde_json::{Value, json};
 use std::{io::ErrorKind, sync::Arc};
 
@@ -237,8 +237,8 @@ async fn create(call: Call, ChainOptions(mut new): ChainOptions) -> RpcResult {
                 (listing.recipe.network.clone(), listing.recipe.hardfork);
             new.recipe.chain_id = new.recipe.chain_id.or(listing.recipe.chain_id);
         } else {
-            let turn = call.node.workers.copies.acquire().await.ok();
-            copying = Some((turn, copy(&call, &chains, &from, &mut new).await?));
+            copying = call.node.workers.copies.acquire().await.ok();
+            copy(&call, &chains, &from, &mut new).await?;
         }
     }
     chains
@@ -250,13 +250,12 @@ async fn create(call: Call, ChainOptions(mut new): ChainOptions) -> RpcResult {
 }
 
 /// Gives a new chain the dump, the network and the rules of `NAME` or `NAME/branch/BRANCH`.
-/// The reservation covers the dump.
 async fn copy(
     call: &Call,
     chains: &Chains,
     from: &str,
     new: &mut NewChain,
-) -> Result<MemoryReservation, RpcError> {
+) -> Result<(), RpcError> {
     let (name, branch) = from
         .split_once(branches::PREFIX)
         .map_or((from, None), |(name, branch)| (name, Some(branch)));
@@ -283,6 +282,7 @@ async fn copy(
     // The request's own time limit cancels the copy, so that no copy silently lacks some traces.
     let mut limits = call.node.limits().clone();
     limits.run = std::time::Duration::MAX;
+    let scratch = host.scratch();
     let work = move || {
         let stopwatch = Deadline::new(host, &limits, Some(limits.run), cancel);
         let mut json = Limited::new(User::Dumps, limit.value);
@@ -291,7 +291,7 @@ async fn copy(
             fork_flags: None,
         };
         match dump::write_traced(&view, options, &stopwatch, &mut json) {
-            Ok(()) => parse_dump(json.bytes.into()),
+            Ok(()) => Ok(Dump::read(&mut &json.bytes[..], scratch).map_err(LoadError::from)?),
             Err(DumpError::Write(error)) if error.kind() == ErrorKind::OutOfMemory => {
                 let too_large = format!("the dump of the source has more bytes than {limit}");
                 Err(shortage_in(&error).map_or(RpcError::server(too_large), RpcError::from))
@@ -299,9 +299,9 @@ async fn copy(
             Err(error) => Err(RpcError::server(error.to_string())),
         }
     };
-    let (dump, memory) = call.run(work).await?;
+    let dump = call.run(work).await?;
     new.copied = Some((dump, chain.configured_spec().genesis.timestamp));
-    Ok(memory)
+    Ok(())
 }
 
 /// Removes a chain, and returns whether it existed.

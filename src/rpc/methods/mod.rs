@@ -12,7 +12,6 @@ pub(crate) mod table;
 mod wallet;
 
 pub(crate) use cluster::status::{baseline_fields, status_json};
-pub(crate) use dev::parse_dump;
 pub(crate) use eth::filters::{find as find_logs, remove_drained_filter};
 
 use table::Method;

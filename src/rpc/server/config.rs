@@ -123,6 +123,8 @@ pub struct RpcConfig {
     pub client_memory: Option<Arc<ClientMemory>>,
     /// The values of the config that concern other members.
     pub shared: SharedConfig,
+    /// The node's directory, or `None` if the data is in memory.
+    pub dir: Option<PathBuf>,
     /// The figures of the data directory, or `None` if the data is in memory.
     pub disk: Option<watch::Receiver<DiskUsage>>,
     /// The port of the gateway that runs in the same process.
@@ -153,6 +155,7 @@ impl RpcConfig {
             measures: Measures::default(),
             client_memory: None,
             shared: SharedConfig::default(),
+            dir: None,
             disk: None,
             gateway_port: None,
         }

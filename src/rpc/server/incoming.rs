@@ -5,6 +5,7 @@
 //! other sites each have their own [`Incoming`]. So all large requests together use at most twice
 //! [`Limits::incoming_bytes`](crate::protocol::limits::Limits), plus one exempt body per group.
 
+use super::socket::connection::End;
 use praline_types::{
     ByteBudget, Reservation,
     memory::{BUDGET, Shortage, User},
@@ -184,8 +185,8 @@ pub(super) struct Unfinished {
 }
 
 impl Unfinished {
-    /// Counts further bytes; returns `false` if there is no memory for them.
-    pub(super) fn add(&mut self, bytes: usize) -> bool {
+    /// Counts further bytes, and fails if there is no memory for them.
+    pub(super) fn add(&mut self, bytes: usize) -> Result<(), End> {
         if self.bytes == 0 {
             self.since = (Instant::now(), self.budget.refusals());
         }
@@ -195,11 +196,14 @@ impl Unfinished {
         // The socket's reader doubles its buffer, and then copies the message out of it.
         let is_next_step = self.bytes / MESSAGE_STEP_BYTES > steps_before;
         if is_next_step && BUDGET.reserve(User::Requests, 2 * self.bytes).is_err() {
-            return false;
+            return Err(End::ShortOfMemory);
         }
 
         let more = self.counted.as_ref().map_or(self.bytes, |_| bytes);
-        self.bytes <= UNCOUNTED || grow(&mut self.counted, &self.budget, more)
+        if self.bytes > UNCOUNTED && !grow(&mut self.counted, &self.budget, more) {
+            return Err(End::Busy);
+        }
+        Ok(())
     }
 
     /// Completes the message and returns its reserved memory.
@@ -302,9 +306,8 @@ impl<S: AsyncRead + Unpin> AsyncRead for Counted<S> {
         if more.is_empty() {
             return polled;
         }
-        if !this.message.add(more.len()) {
-            let reason = "too many large messages are in progress";
-            return Poll::Ready(Err(io::Error::new(io::ErrorKind::OutOfMemory, reason)));
+        if let Err(end) = this.message.add(more.len()) {
+            return Poll::Ready(Err(io::Error::other(end)));
         }
         let behind = this.frames.follow(more);
         if this.message.counted.is_some() {
@@ -402,9 +405,9 @@ mod tests {
     fn a_message_is_counted_while_it_grows() {
         let incoming = Incoming::new(1_000_000);
         let mut message = incoming.message();
-        assert!(message.add(UNCOUNTED) && message.counted.is_none());
-        assert!(message.add(900_000));
-        assert!(!message.add(900_000));
+        assert!(message.add(UNCOUNTED).is_ok() && message.counted.is_none());
+        assert!(message.add(900_000).is_ok());
+        assert!(message.add(900_000).is_err());
         assert!(incoming.budget.reserve(100_000).is_none());
         drop(message.finish());
         assert!(incoming.budget.reserve(1_000_000).is_some());

@@ -20,6 +20,7 @@ mod socket;
 mod streams;
 
 pub(crate) use host::Tokio;
+pub use host::scratch_in;
 pub(super) use http::client::is_local;
 pub use http::{
     origins::Origins,

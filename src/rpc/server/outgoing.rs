@@ -1,5 +1,10 @@
 //! Closes connections whose clients do not read their responses.
 
+use futures::{
+    FutureExt as _,
+    future::{BoxFuture, Fuse, FusedFuture as _},
+};
+use praline_net::memory_wanted;
 use std::{
     io::{self, IoSlice},
     pin::Pin,
@@ -8,17 +13,18 @@ use std::{
 };
 use tokio::{
     io::{AsyncRead, AsyncWrite, ReadBuf},
-    time::{Sleep, sleep},
+    time::timeout,
 };
 
-/// A stream that limits the time from a blocked write to the next flush. Responses are written in pieces, with a flush
-/// after each.
-#[derive(Debug)]
+/// A stream that limits the time from a blocked write to the next flush. Responses are written in
+/// pieces, with a flush after each. The time also ends when a peer's entry needs the memory.
+#[derive(derive_more::Debug)]
 pub(super) struct TimeLimitedWrites<S> {
     stream: S,
     limit: Duration,
     /// The deadline of the blocked write.
-    blocked: Option<Pin<Box<Sleep>>>,
+    #[debug(skip)]
+    blocked: Option<Fuse<BoxFuture<'static, ()>>>,
 }
 
 impl<S> TimeLimitedWrites<S> {
@@ -40,8 +46,11 @@ impl<S> TimeLimitedWrites<S> {
             return written;
         }
         let limit = self.limit;
-        let blocked = self.blocked.get_or_insert_with(|| Box::pin(sleep(limit)));
-        ready!(blocked.as_mut().poll(context));
+        let deadline = || timeout(limit, memory_wanted()).map(drop).boxed().fuse();
+        let blocked = self.blocked.get_or_insert_with(deadline);
+        if !blocked.is_terminated() {
+            ready!(blocked.poll_unpin(context));
+        }
         Poll::Ready(Err(io::ErrorKind::TimedOut.into()))
     }
 }

@@ -78,7 +78,7 @@ pub(crate) async fn serve_where(
     events: broadcast::Sender<ChainEvent>,
     is_local: server::IsLocal,
 ) -> io::Result<RpcServer> {
-    let host: Arc<dyn Host> = Arc::new(Tokio::default());
+    let host: Arc<dyn Host> = Arc::new(Tokio::new(config.dir.clone()));
     let contracts = super::contracts::open(&config, &*backend, &host);
     let origin = random(&*host).map_err(|error| io::Error::other(error.message().to_owned()))?;
     let origin = u64::from_le_bytes(origin);

@@ -182,7 +182,7 @@ async fn pages_of_other_sites_leave_memory_for_large_requests_to_other_machines(
     };
     let whole = urls.main.node().limits().incoming_bytes / 2;
     let mut first = message(&of_page);
-    assert!(first.add(whole));
-    assert!(!message(&of_page).add(whole));
-    assert!(message(&hyper::Request::new(())).add(whole));
+    assert!(first.add(whole).is_ok());
+    assert!(message(&of_page).add(whole).is_err());
+    assert!(message(&hyper::Request::new(())).add(whole).is_ok());
 }

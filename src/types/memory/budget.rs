@@ -28,7 +28,7 @@ pub enum Pressure {
 #[derive(Debug)]
 pub struct Budget {
     measure: OnceLock<fn() -> Option<Free>>,
-    /// The members of the largest cluster in the process. Each has its own copy of the chains.
+    /// The members of the largest cluster in the process. Each has its own log and store.
     pub(super) members: AtomicUsize,
     cache_percent: AtomicUsize,
     pub(super) trace_bytes_max: AtomicUsize,

@@ -75,9 +75,23 @@ fn a_smaller_cluster_does_not_lower_the_copies_of_a_larger_one() {
 }
 
 #[test]
-fn a_load_needs_room_for_the_state_of_each_member() {
-    assert!(budget::<400>(1).reserve_load(60 * MIB, MIB).is_ok());
-    assert!(budget::<400>(3).reserve_load(60 * MIB, MIB).is_err());
+fn a_load_needs_room_for_one_state_and_for_each_store_in_memory() {
+    let fits = |state_mib, is_in_memory| {
+        let reserved = budget::<400>(3).reserve_load(state_mib * MIB, 20 * MIB, is_in_memory);
+        reserved.is_ok()
+    };
+    assert!(fits(200, false) && !fits(201, false));
+    assert!(fits(80, true) && !fits(81, true));
+}
+
+#[test]
+fn memory_that_cannot_be_refused_counts_even_if_it_is_not_free() {
+    let budget = budget::<100>(1);
+    assert!(budget.insist(User::Requests, 52 * MIB).1);
+    let (memory, is_free) = budget.insist(User::Requests, 90 * MIB);
+    assert!(!is_free && budget.reserve(User::Responses, 2 * MIB).is_err());
+    drop(memory);
+    assert!(budget.reserve(User::Responses, 2 * MIB).is_ok());
 }
 
 #[test]

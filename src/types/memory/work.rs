@@ -20,10 +20,12 @@ const TRACE_BYTES_MIN: usize = 16 << 20;
 /// The number of copies of an entry that a member makes while it receives, logs, applies and
 /// stores it.
 const ENTRY_COPIES: usize = 7;
-/// A load is faster than the disk, so a member holds up to this much of its entries unstored, each
-/// in several copies.
-const UNSTORED_BYTES_MAX: usize = 32 << 20;
-const UNSTORED_COPIES: usize = 4;
+/// A load works on about this much of its entries at a time.
+const LOAD_PART_BYTES: usize = 4 << 20;
+/// The memory in which a member applies and stores such a part, as a multiple of its size.
+const PART_COPIES: usize = 8;
+/// The same for what a member keeps of it without a disk, in its log and in its store.
+const STORED_COPIES: usize = 2;
 /// What an execution takes if it uses the gas of a usual block for logs or for memory.
 const TURN_BYTES: usize = 32 << 20;
 /// Below this much free memory, a buffer's spare room is written to, so that measurements see it.
@@ -179,18 +181,34 @@ impl Budget {
         &'static self,
         state_bytes: usize,
         entry_bytes: usize,
+        is_stored_in_memory: bool,
     ) -> Result<MemoryReservation, Shortage> {
-        // Storing the new state takes about as much as one more member would.
+        // The members share the state, and each has its own store.
         let members = self.members.load(Relaxed);
-        let lasting_bytes = entry_bytes + (members + 1) * state_bytes;
+        let mut lasting_bytes = state_bytes;
+        if is_stored_in_memory {
+            lasting_bytes += members * STORED_COPIES * entry_bytes;
+        }
         if lasting_bytes > SMALL_BYTES
             && let Some(free) = self.measured()
         {
             self.check(free, lasting_bytes, free.for_data)?;
         }
 
-        let unstored_bytes = members * UNSTORED_COPIES * entry_bytes.min(UNSTORED_BYTES_MAX);
-        self.reserve_small_objects(User::Dumps, unstored_bytes.max(lasting_bytes))
+        // Executing a part takes about as much as one more member would.
+        let passing_bytes = (members + 1) * PART_COPIES * entry_bytes.min(LOAD_PART_BYTES);
+        self.reserve_small_objects(User::Dumps, lasting_bytes + passing_bytes)
+    }
+
+    /// Announces memory that the process cannot refuse. Returns it with whether it is free.
+    pub fn insist(&'static self, user: User, bytes: usize) -> (MemoryReservation, bool) {
+        let mut reservation = self.nothing_for(user);
+        let is_free = reservation.announce(bytes, bytes).is_ok();
+        if !is_free {
+            self.reserved_bytes.fetch_add(bytes, Relaxed);
+            reservation.pending = bytes;
+        }
+        (reservation, is_free)
     }
 
     /// Makes room for `more` bytes in a buffer that will never hold more than `bytes_max`.

@@ -39,7 +39,7 @@ impl Endpoint {
             (Err(error), Some((first, last))) if first < last && error.refusal().is_some() => true,
             (Err(error), _) => return Err(error.clone()),
         };
-        let answer = answer.map(|json| json.get().to_owned());
+        let answer = answer.map(|json| String::from(Box::<str>::from(json)));
         if !is_too_large {
             state::check_again(self, at, block).await?;
         }

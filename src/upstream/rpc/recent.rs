@@ -10,6 +10,7 @@ use alloy::{
 };
 use praline_chain::ForkPoint;
 use praline_replica::upstream::UpstreamError;
+use praline_types::memory::{BUDGET, User};
 use serde::Deserialize;
 use serde_json::{Value, json, value::RawValue};
 use std::sync::Arc;
@@ -116,11 +117,18 @@ impl Endpoint {
             RpcCall::new("eth_getLogs", &filter)
         };
         let calls: Vec<_> = recent.iter().filter(may_have).map(by_hash).collect();
+        if calls.is_empty() {
+            return Ok(response);
+        }
         let lists = self.call_all(&calls).await?;
         for list in &lists {
             let more = serde_json::from_str::<Vec<&RawValue>>(list.get());
             logs.extend(more.map_err(|_| self.failed("its logs of a block are no list"))?);
         }
+        // The new list doubles while it grows.
+        let bytes: usize = logs.iter().map(|log| log.get().len()).sum();
+        let memory = BUDGET.reserve(User::Responses, 3 * bytes);
+        let _memory = memory.map_err(|shortage| self.error(&shortage.into()))?;
         serde_json::value::to_raw_value(&logs).map_err(|error| self.failed(error))
     }
 }

@@ -11,7 +11,7 @@
 use super::{Endpoint, RpcCall, tries::Tries};
 use crate::{
     batch::Reply,
-    fault::{Fault, Kind, NO_BLOCK, says},
+    fault::{Fault, Kind, LIMIT_EXCEEDED, NO_BLOCK, says},
     pace::Pace,
 };
 use alloy::{primitives::U64, rpc::types::Filter};
@@ -21,8 +21,6 @@ use praline_replica::upstream::UpstreamError;
 use serde_json::{Value, json, value::RawValue};
 use std::{sync::atomic::Ordering::Relaxed, time::Duration};
 
-/// The code "limit exceeded" of EIP-1474, which providers use for both rates and sizes.
-const LIMIT_EXCEEDED: i64 = -32005;
 /// How often a page is repeated while the server serves nothing else, before its size is doubted.
 const REPEATS: u32 = 2;
 /// How often a page is refused at most before it is divided, however busy the server is.

@@ -111,6 +111,11 @@ impl Archive {
         self.hold.is_some()
     }
 
+    /// Returns whether what is appended stays in the memory of this process.
+    pub fn is_in_memory(&self) -> bool {
+        self.is_branch() || self.store.is_in_memory()
+    }
+
     /// Returns the approximate memory of what a branch has added to its history, bytes; 0 for another archive.
     pub fn branch_bytes(&self) -> usize {
         let inherited = self.inherited_bytes;

@@ -64,6 +64,10 @@ fn scan(
 }
 
 impl Store for MemoryStore {
+    fn is_in_memory(&self) -> bool {
+        true
+    }
+
     fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
         self.tables.read().get(table, key)
     }

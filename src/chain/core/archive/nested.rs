@@ -159,6 +159,10 @@ impl NestedStore {
 }
 
 impl Store for NestedStore {
+    fn is_in_memory(&self) -> bool {
+        self.outer.is_in_memory()
+    }
+
     fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
         let key = outer_key(self.number, table as u8, key);
         unpacked(

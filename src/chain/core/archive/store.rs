@@ -146,6 +146,11 @@ pub trait Store: Send + Sync + fmt::Debug {
         &self,
         entries: &mut dyn Iterator<Item = Result<Entry, StoreError>>,
     ) -> Result<(), StoreError>;
+
+    /// Returns whether the data takes the memory of this process.
+    fn is_in_memory(&self) -> bool {
+        false
+    }
 }
 
 impl dyn Store + '_ {

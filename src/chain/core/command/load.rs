@@ -148,26 +148,47 @@ impl AccountChange {
     }
 }
 
-/// Groups steps into parts of about [`PART_BYTES`]. Fails if a step exceeds [`STEP_BYTES_MAX`].
-pub fn parts(steps: impl IntoIterator<Item = LoadStep>) -> Result<Vec<LoadPart>, Rejection> {
-    let mut parts = Vec::new();
-    let (mut part, mut bytes) = (LoadPart::default(), 0);
-    for step in steps {
+/// Groups steps into parts of about [`PART_BYTES`].
+#[derive(Debug, Default)]
+pub(crate) struct PartBuilder {
+    part: LoadPart,
+    bytes: usize,
+}
+
+impl PartBuilder {
+    /// Adds a step, and returns the part before it if that is full. Fails if the step exceeds
+    /// [`STEP_BYTES_MAX`].
+    pub(crate) fn add(&mut self, step: LoadStep) -> Result<Option<LoadPart>, Rejection> {
         let size = step.size();
         if size > STEP_BYTES_MAX {
             return Err(Rejection::InvalidValue(format!(
                 "the dump has a block of {size} bytes; at most {STEP_BYTES_MAX} fit into an entry of the log"
             )));
         }
-        if bytes + size > PART_BYTES && !part.steps.is_empty() {
-            parts.push(std::mem::take(&mut part));
-            bytes = 0;
-        }
-        bytes += size;
-        part.steps.push(step);
+        let full = if self.bytes + size > PART_BYTES {
+            self.finish()
+        } else {
+            None
+        };
+        self.bytes += size;
+        self.part.steps.push(step);
+        Ok(full)
     }
-    if !part.steps.is_empty() {
-        parts.push(part);
+
+    /// Returns the part so far, unless it is empty.
+    pub(crate) fn finish(&mut self) -> Option<LoadPart> {
+        let part = std::mem::take(self).part;
+        (!part.steps.is_empty()).then_some(part)
     }
+}
+
+/// Groups steps that are all in memory into parts.
+pub(crate) fn parts(steps: impl IntoIterator<Item = LoadStep>) -> Result<Vec<LoadPart>, Rejection> {
+    let mut parts = Vec::new();
+    let mut builder = PartBuilder::default();
+    for step in steps {
+        parts.extend(builder.add(step)?);
+    }
+    parts.extend(builder.finish());
     Ok(parts)
 }

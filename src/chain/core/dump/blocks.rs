@@ -3,10 +3,15 @@
 //! Praline lists the blocks of one chain, with their hashes. anvil lists all blocks that it has, in any order and
 //! without hashes. Its versions of 2024 wrote headers that no client can encode, and at first no receipts.
 
-use super::{Dump, DumpError, DumpedBlock, MinedTransaction};
+use super::{
+    Dump, DumpError,
+    mined::{MinedOutline, MinedRecord},
+    recorded::Encoder,
+    spool::Place,
+};
 use crate::{
     ForkBase,
-    block::{BlockRecord, EmptyRange, ReceiptRecord},
+    block::{BlockRecord, EmptyRange},
     transaction::{Envelope, SignedTransaction},
 };
 use alloy::{
@@ -15,11 +20,14 @@ use alloy::{
         constants::EMPTY_WITHDRAWALS,
         transaction::{SignerRecoverable as _, to_eip155_value},
     },
-    eips::eip2718::{Decodable2718 as _, Encodable2718 as _},
-    primitives::{Address, B256, U64, keccak256},
+    eips::{
+        eip2718::{Decodable2718 as _, Encodable2718 as _},
+        eip4895::Withdrawals,
+    },
+    primitives::{Address, B256, Bytes, U64, keccak256},
 };
 use praline_types::parsed_json_bytes;
-use serde::Deserialize as _;
+use serde::Deserialize;
 use serde_json::{Value, value::RawValue};
 use std::{
     collections::{BTreeMap, HashMap, HashSet},
@@ -30,29 +38,95 @@ use std::{
 const TRANSACTION_BYTES_MAX: usize = 64 << 20;
 
 /// Mined transactions by block and index.
-pub(super) type Mined<'a> = HashMap<(B256, u64), &'a MinedTransaction>;
+pub(super) type Mined<'a> = HashMap<(B256, u64), &'a MinedOutline>;
 
 /// The blocks of a chain by number, with their hashes.
-pub(super) type Canonical<'a> = BTreeMap<u64, (B256, &'a DumpedBlock)>;
+pub(super) type Canonical<'a> = BTreeMap<u64, (B256, &'a BlockOutline)>;
+
+/// An element of `blocks`.
+#[derive(Deserialize)]
+pub(super) struct DumpedBlock {
+    header: Header,
+    #[serde(default)]
+    hash: Option<B256>,
+    /// Parsed one by one: a tree of JSON values takes many times its text.
+    #[serde(default)]
+    transactions: Vec<Box<RawValue>>,
+    #[serde(default)]
+    ommers: Vec<Header>,
+    #[serde(default)]
+    withdrawals: Option<Withdrawals>,
+    /// The RLP of the access list (EIP-7928), which only Praline writes.
+    #[serde(default)]
+    access_list: Option<Bytes>,
+    #[serde(default)]
+    range: Option<EmptyRange>,
+}
+
+/// What stays in memory of a block.
+#[derive(Debug)]
+pub(super) struct BlockOutline {
+    pub(super) number: u64,
+    pub(super) parent_hash: B256,
+    /// The hash that the dump states.
+    stated_hash: Option<B256>,
+    /// The hash of its [completed] header.
+    computed_hash: B256,
+    /// Whether the header needs no completion.
+    is_complete: bool,
+    /// The number of transactions in the dump.
+    pub(super) transactions: usize,
+    /// Whether the header says that it has any.
+    pub(super) had_transactions: bool,
+    pub(super) ends_range: bool,
+    /// Its JSON.
+    pub(super) text: Place,
+}
+
+impl DumpedBlock {
+    pub(super) fn outline(&self, text: Place) -> BlockOutline {
+        let header = completed(&self.header);
+        BlockOutline {
+            number: header.number,
+            parent_hash: header.parent_hash,
+            stated_hash: self.hash,
+            computed_hash: header.hash_slow(),
+            is_complete: header == self.header,
+            transactions: self.transactions.len(),
+            had_transactions: !header.transaction_root_is_empty(),
+            ends_range: self.range.is_some(),
+            text,
+        }
+    }
+}
 
 impl Dump {
+    fn block_of(&self, outline: &BlockOutline) -> Result<DumpedBlock, DumpError> {
+        Ok(serde_json::from_slice(&self.spool.bytes(outline.text)?)?)
+    }
+
+    /// Returns the header of a block, unless the spool fails, which the load then reports.
+    pub(super) fn header_of(&self, outline: &BlockOutline) -> Option<Header> {
+        Some(self.block_of(outline).ok()?.header)
+    }
+
     /// Returns the blocks of the dumped chain. `fork` is that of the chain that loads them.
     pub(super) fn canonical(&self, fork: Option<&ForkBase>) -> Canonical<'_> {
         let named = self
             .blocks
             .iter()
-            .map(|block| Some((block.header.number, (block.hash?, block))));
+            .map(|block| Some((block.number, (block.stated_hash?, block))));
         if let Some(chain) = named.collect() {
             return chain;
         }
         let by_hash = self.by_hash(fork);
-        let highest = || self.blocks.iter().map(|block| block.header.number).max();
+        let highest = || self.blocks.iter().map(|block| block.number).max();
         let env = self.block.as_ref().and_then(|block| block.number);
         let best = self.best_block_number.or(env);
         let at = |number: Option<u64>| {
             by_hash
                 .iter()
-                .filter(|(_, block)| Some(block.header.number) == number)
+                .filter(|(_, block)| Some(block.number) == number)
                 // If several branches end there, any choice is valid, but it must be deterministic.
                 .max_by_key(|(hash, _)| **hash)
         };
@@ -64,46 +138,46 @@ impl Dump {
         loop {
             let named = by_hash.get(&hash).map(|block| (hash, *block));
             let found = named.or_else(|| in_or_before_range(&by_hash, hash, below));
-            let Some((own, block)) = found.filter(|(_, block)| block.header.number <= below) else {
+            let Some((own, block)) = found.filter(|(_, block)| block.number <= below) else {
                 return chain;
             };
-            chain.insert(block.header.number, (own, block));
-            let Some(number) = block.header.number.checked_sub(1) else {
+            chain.insert(block.number, (own, block));
+            let Some(number) = block.number.checked_sub(1) else {
                 return chain;
             };
-            (hash, below) = (block.header.parent_hash, number);
+            (hash, below) = (block.parent_hash, number);
         }
     }
 
     /// Returns the mined transactions.
     pub(super) fn mined(&self) -> Mined<'_> {
         let all = self.transactions.iter();
-        all.map(|mined| ((mined.block_hash, mined.info.transaction_index), mined))
+        all.map(|mined| ((mined.block_hash, mined.index), mined))
             .collect()
     }
 
     /// Returns the blocks by their hashes. A header that its writer hashed differently gets the hash by which the next
     /// block or a receipt names it.
-    fn by_hash(&self, fork: Option<&ForkBase>) -> HashMap<B256, &DumpedBlock> {
+    fn by_hash(&self, fork: Option<&ForkBase>) -> HashMap<B256, &BlockOutline> {
         let of_receipts = self.transactions.iter();
         let of_receipts =
             of_receipts.filter_map(|mined| Some((mined.block_number?, mined.block_hash)));
-        let headers = self.blocks.iter().map(|block| &block.header);
+        let blocks = self.blocks.iter();
         let of_children =
-            headers.filter_map(|header| Some((header.number.checked_sub(1)?, header.parent_hash)));
+            blocks.filter_map(|block| Some((block.number.checked_sub(1)?, block.parent_hash)));
         let names: Vec<(u64, B256)> = of_receipts.chain(of_children).collect();
         let named: HashSet<B256> = names.iter().map(|(_, hash)| *hash).collect();
         let names: HashMap<u64, B256> = names.into_iter().collect();
+        let fork = fork.map(|fork| (completed(&fork.header).hash_slow(), fork.hash));
         let mut by_hash = HashMap::new();
         for block in &self.blocks {
-            let header = completed(&block.header);
-            let computed = header.hash_slow();
-            if let Some(fork) = fork.filter(|fork| fork.header == block.header) {
-                by_hash.insert(fork.hash, block);
-            } else if named.contains(&computed) || header == block.header {
+            let computed = block.computed_hash;
+            if let Some((_, hash)) = fork.filter(|(of_fork, _)| *of_fork == computed) {
+                by_hash.insert(hash, block);
+            } else if named.contains(&computed) || block.is_complete {
                 by_hash.insert(computed, block);
             } else {
-                let name = names.get(&header.number).copied();
+                let name = names.get(&block.number).copied();
                 by_hash.entry(name.unwrap_or(computed)).or_insert(block);
             }
         }
@@ -114,25 +188,18 @@ impl Dump {
 /// Returns the newest block up to `number`, if `hash` is that of this block in a range of empty blocks. anvil writes
 /// the last block of a range again, but neither its hash nor the other blocks.
 fn in_or_before_range<'a>(
-    by_hash: &HashMap<B256, &'a DumpedBlock>,
+    by_hash: &HashMap<B256, &'a BlockOutline>,
     hash: B256,
     number: u64,
-) -> Option<(B256, &'a DumpedBlock)> {
+) -> Option<(B256, &'a BlockOutline)> {
     if EmptyRange::number_of(&hash) != number {
         return None;
     }
     let candidates = by_hash.iter().map(|(own, block)| (*own, *block));
     let (own, block) = candidates
-        .filter(|(_, block)| block.header.number <= number)
-        .max_by_key(|(own, block)| (block.header.number, *own))?;
-    Some((
-        if block.header.number == number {
-            hash
-        } else {
-            own
-        },
-        block,
-    ))
+        .filter(|(_, block)| block.number <= number)
+        .max_by_key(|(own, block)| (block.number, *own))?;
+    Some((if block.number == number { hash } else { own }, block))
 }
 
 /// Fills the fields that a header lacks before later ones, because RLP has no gaps.
@@ -153,63 +220,70 @@ fn completed(header: &Header) -> Header {
     header
 }
 
-/// Reads a block. Adds to `aliases` the hashes that identify its transactions in the dump but are not the hashes of
-/// their bytes, as anvil's for impersonated accounts.
-pub(super) fn record(
-    (hash, block): (B256, &DumpedBlock),
-    mined: &Mined<'_>,
-    aliases: &mut Vec<(B256, B256)>,
-) -> Result<BlockRecord, DumpError> {
-    let header = completed(&block.header);
-    let number = header.number;
-    let has_receipts = mined.contains_key(&(hash, 0));
-    let (mut transactions, mut receipts) = (Vec::new(), Vec::new());
-    let mut first_log_index = 0;
-    for (index, json) in (0..).zip(&block.transactions) {
-        let mined = mined.get(&(hash, index));
-        if mined.is_some() != has_receipts {
+impl Dump {
+    /// Reads a block, and its traces if it has any. Adds to `aliases` the hashes that identify its
+    /// transactions in the dump but are not the hashes of their bytes, as anvil's for impersonated
+    /// accounts.
+    pub(super) fn record(
+        &self,
+        (hash, outline): (B256, &BlockOutline),
+        mined: &Mined<'_>,
+        aliases: &mut Vec<(B256, B256)>,
+    ) -> Result<(BlockRecord, Option<Bytes>), DumpError> {
+        let block = self.block_of(outline)?;
+        let header = completed(&block.header);
+        let number = header.number;
+        let has_receipts = mined.contains_key(&(hash, 0));
+        let mut transactions = Vec::new();
+        let mut receipts = Vec::new();
+        let mut traces = Encoder::default();
+        let mut first_log_index = 0;
+        for (index, json) in (0..).zip(&block.transactions) {
+            let mined = mined.get(&(hash, index));
+            if mined.is_some() != has_receipts {
+                return Err(DumpError::Malformed(format!(
+                    "only some transactions of block {number} have a receipt"
+                )));
+            }
+            let mined = mined.map(|mined| self.spool.get::<MinedRecord>(mined.record));
+            let mined = mined.transpose()?;
+            let mined = mined.as_ref();
+            let mut transaction = transaction(json, mined.map(|mined| mined.from), number)?;
+            let deposit_nonce = mined.and_then(|mined| mined.deposit_nonce);
+            if let Some((deposit, nonce)) = transaction.deposit().zip(deposit_nonce) {
+                transaction = SignedTransaction::of_deposit(&deposit, nonce);
+            }
+            let own = *transaction.hash();
+            transactions.push(Arc::new(transaction));
+
+            let Some(mined) = mined else { continue };
+            let alias = mined.hash.filter(|alias| *alias != own);
+            aliases.extend(alias.map(|alias| (alias, own)));
+            traces.push(mined.trace.as_ref());
+            let receipt = mined.receipt(first_log_index)?;
+            first_log_index += receipt.receipt.logs().len() as u64;
+            receipts.push(receipt);
+        }
+
+        if let Some(list) = &block.access_list
+            && Some(keccak256(list)) != header.block_access_list_hash
+        {
             return Err(DumpError::Malformed(format!(
-                "only some transactions of block {number} have a receipt"
+                "the access list of block {number} is not the one of its header"
             )));
         }
-        let mut transaction = transaction(json, mined.map(|mined| mined.info.from), number)?;
-        let deposit_nonce = mined.and_then(|mined| mined.receipt.deposit_nonce);
-        if let Some((deposit, nonce)) = transaction.deposit().zip(deposit_nonce) {
-            transaction = SignedTransaction::of_deposit(&deposit, nonce);
-        }
-        let own = *transaction.hash();
-        transactions.push(Arc::new(transaction));
-        let Some(mined) = mined else { continue };
-        let alias = mined.info.transaction_hash.filter(|alias| *alias != own);
-        aliases.extend(alias.map(|alias| (alias, own)));
-        receipts.push(ReceiptRecord {
-            receipt: mined.receipt.envelope.clone(),
-            gas_used: mined.info.gas_used,
-            contract_address: mined.info.contract_address,
-            first_log_index,
-            l2: mined.l2.clone(),
-        });
-        first_log_index += mined.receipt.envelope.logs().len() as u64;
+        let withdrawals = block.withdrawals.unwrap_or_default();
+        let record = BlockRecord {
+            transactions,
+            ommers: block.ommers,
+            withdrawals: header.withdrawals_root.map(|_| withdrawals),
+            receipts,
+            access_list: block.access_list,
+            range: block.range,
+            ..BlockRecord::without_transactions(header, hash, 0)
+        };
+        Ok((record, (!traces.is_empty()).then(|| traces.finish(hash))))
     }
-    let withdrawals = block.withdrawals.clone().unwrap_or_default();
-    let access_list = block.access_list.clone();
-    if access_list
-        .as_ref()
-        .is_some_and(|list| Some(keccak256(list)) != header.block_access_list_hash)
-    {
-        return Err(DumpError::Malformed(format!(
-            "the access list of block {number} is not the one of its header"
-        )));
-    }
-    Ok(BlockRecord {
-        transactions,
-        ommers: block.ommers.clone(),
-        withdrawals: header.withdrawals_root.map(|_| withdrawals),
-        receipts,
-        access_list,
-        range: block.range,
-        ..BlockRecord::without_transactions(header, hash, 0)
-    })
 }
 
 /// Parses a transaction of a block. The forms are `{transaction, impersonated_sender}`, and in older dumps `{"EIP1559":

@@ -12,9 +12,7 @@
 #[cfg(test)]
 mod tests;
 
-pub use crate::command::load::{
-    AccountChange, LoadPart, LoadStep, PART_BYTES, STEP_BYTES_MAX, parts,
-};
+pub use crate::command::load::{AccountChange, LoadPart, LoadStep, PART_BYTES, STEP_BYTES_MAX};
 
 use crate::{
     ApplyError, Chain, Rejection,
@@ -29,7 +27,7 @@ use alloy::{
     consensus::Header,
     primitives::{Address, KECCAK256_EMPTY},
 };
-use std::{collections::BTreeSet, sync::Arc};
+use std::{borrow::Borrow, collections::BTreeSet, sync::Arc};
 
 impl Chain {
     /// Checks that the part can be loaded. The leader calls this before it proposes the part.
@@ -94,30 +92,32 @@ impl Chain {
 
     /// Returns facts that a fork needs before these parts change it: accounts, or slots if all accounts are known. The
     /// upstream network has no slots of most accounts of a dump.
-    pub fn missing_for_load<'a>(
+    pub fn missing_for_load(
         &self,
-        parts: impl IntoIterator<Item = &'a LoadPart>,
+        parts: impl IntoIterator<Item = impl Borrow<LoadPart>>,
     ) -> Vec<FactKey> {
         if self.fork.is_none() {
             return Vec::new();
         }
-        let steps = parts.into_iter().flat_map(|part| &part.steps);
-        let changes = steps.filter_map(|step| match step {
-            LoadStep::Accounts(changes) => Some(changes),
-            _ => None,
-        });
-        let (mut accounts, mut slots) = (BTreeSet::new(), BTreeSet::new());
+        let mut accounts = BTreeSet::new();
+        let mut slots = BTreeSet::new();
         let mut cleared = BTreeSet::new();
-        for (address, clears, storage) in changes.flatten().map(AccountChange::target) {
-            if clears {
-                cleared.insert(address);
-            }
-            if self.state.lacks(&FactKey::Account(address)) {
-                accounts.insert(FactKey::Account(address));
-            } else if !cleared.contains(&address) {
-                let written = storage.iter().map(|(slot, _)| *slot);
-                let lacked = written.filter(|slot| self.state.lacks_for_write(address, *slot));
-                slots.extend(lacked.map(|slot| FactKey::Slot(address, slot)));
+        for part in parts {
+            let changes = part.borrow().steps.iter().filter_map(|step| match step {
+                LoadStep::Accounts(changes) => Some(changes),
+                _ => None,
+            });
+            for (address, clears, storage) in changes.flatten().map(AccountChange::target) {
+                if clears {
+                    cleared.insert(address);
+                }
+                if self.state.lacks(&FactKey::Account(address)) {
+                    accounts.insert(FactKey::Account(address));
+                } else if !cleared.contains(&address) {
+                    let written = storage.iter().map(|(slot, _)| *slot);
+                    let lacked = written.filter(|slot| self.state.lacks_for_write(address, *slot));
+                    slots.extend(lacked.map(|slot| FactKey::Slot(address, slot)));
+                }
             }
         }
         let missing = if accounts.is_empty() { slots } else { accounts };

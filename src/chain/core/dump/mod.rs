@@ -1,6 +1,6 @@
 //! Chains as JSON in anvil's format (`anvil_dumpState`, `--dump-state`).
 //!
-//! [`write()`] dumps a chain with its archive, and [`Dump::steps_for`] turns a dump into steps for [`load`].
+//! [`write()`] dumps a chain with its archive, and [`Dump::plan`] turns a dump into parts for [`load`].
 //! Callers handle files and compression.
 //!
 //! The format is the serialization of `SerializableState` in anvil 1.7.1. Older forms of transactions and numbers are
@@ -25,45 +25,51 @@
 //! *Limits of the format.* Traces have calls, but no instructions. An impersonated account's transaction has the hash
 //! of its bytes here (EIP-2718), while anvil derives another one. After a load, both hashes identify the transaction.
 
+mod accounts;
 mod blocks;
 mod bytecode;
 mod facts;
 mod json;
 pub mod load;
 mod marks;
+mod mined;
+mod numbers;
+mod plan;
 mod read;
 pub mod recorded;
 mod records;
+mod spool;
+mod steps;
+mod stream;
 #[cfg(test)]
 mod tests;
 mod traces;
 mod warnings;
 mod write;
 
-use crate::command::{Cheat, Write};
 use crate::{
     Chain, ForkRecord, Rejection,
     archive::store::StoreError,
-    command::load::LoadPart,
-    dump::recorded::Trace,
+    command::{Cheat, Write, load::LoadPart},
     fork::genesis_parts_except,
-    state::{State, StateRead as _},
 };
+use accounts::Accounts;
 use alloy::{
-    consensus::{Header, ReceiptEnvelope},
-    eips::eip4895::Withdrawals,
-    primitives::{Address, B256, Bytes, U256},
+    consensus::Header,
+    primitives::{Address, B256},
 };
+use blocks::BlockOutline;
 use marks::Marks;
-use praline_types::parsed_json_bytes;
+use mined::MinedOutline;
+use numbers::optional_number;
+use praline_types::memory::Shortage;
 use serde::{Deserialize, Deserializer, Serialize, de};
-use serde_json::{Value, value::RawValue};
-use std::{
-    collections::BTreeMap,
-    io::{self, Read as _},
-};
+use spool::{Place, Spool};
+use std::io;
 
 pub use facts::{FACTS_FORMAT, FactsFile};
+pub use plan::{LoadMode, Plan};
+pub use spool::{SCRATCH_MEMORY_BYTES, Scratch};
 pub use warnings::DumpedRules;
 pub use write::{Options, write, write_buffered, write_with};
 
@@ -82,7 +88,19 @@ pub enum DumpError {
     /// The JSON is not a dump.
     #[error("the dump cannot be read: {0}")]
     Json(#[from] serde_json::Error),
-    /// A part of the dump contradicts another one.
+    /// The input has failed.
+    #[error("the dump cannot be read: {0}")]
+    Read(io::Error),
+    /// The temporary file has failed.
+    #[error("the dump cannot be kept in a temporary file in the node's directory: {0}")]
+    Scratch(io::Error),
+    /// The process lacks the memory for one piece of the dump.
+    #[error(transparent)]
+    Memory(#[from] Shortage),
+    /// The chain cannot load the dump.
+    #[error(transparent)]
+    Rejected(#[from] Rejection),
+    /// The text is no dump, or a part of it contradicts another one.
     #[error("the dump cannot be read: {0}")]
     Malformed(String),
     /// The archive failed.
@@ -96,24 +114,19 @@ pub enum DumpError {
     Changed,
 }
 
-/// A parsed dump.
-#[derive(Clone, Debug, Deserialize)]
+/// A dump that was read. Memory holds its outline, and a temporary file its content.
+#[derive(Debug)]
 pub struct Dump {
-    #[serde(default)]
     block: Option<BlockEnv>,
-    accounts: BTreeMap<Address, DumpedAccount>,
-    #[serde(default, deserialize_with = "optional_number")]
+    accounts: Accounts,
     best_block_number: Option<u64>,
-    #[serde(default, deserialize_with = "optional_number")]
     earliest_next_timestamp: Option<u64>,
-    #[serde(default)]
-    blocks: Vec<DumpedBlock>,
-    #[serde(default)]
-    transactions: Vec<MinedTransaction>,
-    #[serde(default)]
-    historical_states: Option<Vec<(B256, HistoricalState)>>,
-    #[serde(default)]
+    blocks: Vec<BlockOutline>,
+    transactions: Vec<MinedOutline>,
+    /// The JSON of the state after each block, by the block's hash.
+    historical_states: Vec<(B256, Place)>,
     praline: Option<Extension>,
+    spool: Spool,
 }
 
 /// The fields that extend anvil's format.
@@ -161,116 +174,7 @@ struct BlockEnv {
     basefee: Option<u64>,
 }
 
-#[derive(Clone, Debug, Deserialize)]
-struct DumpedAccount {
-    #[serde(deserialize_with = "number")]
-    nonce: u64,
-    balance: U256,
-    #[serde(default)]
-    code: Bytes,
-    #[serde(default)]
-    storage: BTreeMap<U256, U256>,
-}
-
-#[derive(Clone, Debug, Deserialize)]
-struct DumpedBlock {
-    header: Header,
-    #[serde(default)]
-    hash: Option<B256>,
-    /// Parsed one by one: a tree of JSON values takes many times its text.
-    #[serde(default)]
-    transactions: Vec<Box<RawValue>>,
-    #[serde(default)]
-    ommers: Vec<Header>,
-    #[serde(default)]
-    withdrawals: Option<Withdrawals>,
-    /// The RLP of the access list (EIP-7928), which only Praline writes.
-    #[serde(default)]
-    access_list: Option<Bytes>,
-    #[serde(default)]
-    range: Option<crate::block::EmptyRange>,
-}
-
-#[derive(Clone, Debug, Deserialize)]
-struct MinedTransaction {
-    #[serde(deserialize_with = "info")]
-    info: TransactionInfo,
-    #[serde(deserialize_with = "receipt")]
-    receipt: DumpedReceipt,
-    block_hash: B256,
-    #[serde(default, deserialize_with = "optional_number")]
-    block_number: Option<u64>,
-    /// The fields that an L2 adds to the receipt; anvil has none.
-    #[serde(default)]
-    l2: Option<Box<crate::l2::L2Receipt>>,
-}
-
-#[derive(Clone, Debug)]
-struct DumpedReceipt {
-    envelope: ReceiptEnvelope,
-    /// The nonce of a deposit of the OP Stack, which anvil records only in the receipt.
-    deposit_nonce: Option<u64>,
-}
-
-#[derive(Clone, Debug, Deserialize)]
-struct TransactionInfo {
-    #[serde(deserialize_with = "number")]
-    transaction_index: u64,
-    #[serde(default)]
-    transaction_hash: Option<B256>,
-    from: Address,
-    #[serde(default)]
-    contract_address: Option<Address>,
-    #[serde(deserialize_with = "number")]
-    gas_used: u64,
-    #[serde(default, deserialize_with = "traces::read")]
-    traces: Option<Trace>,
-    #[serde(default)]
-    gas_by_kind: Option<[u64; 3]>,
-}
-
-/// The whole state after a block.
-#[derive(Clone, Debug, Default, Deserialize)]
-struct HistoricalState {
-    accounts: BTreeMap<Address, HistoricalAccount>,
-    #[serde(default)]
-    storage: BTreeMap<Address, BTreeMap<U256, U256>>,
-    #[serde(default)]
-    marks: Option<Marks>,
-}
-
-#[derive(Clone, Debug, Deserialize)]
-struct HistoricalAccount {
-    balance: U256,
-    #[serde(deserialize_with = "number")]
-    nonce: u64,
-    #[serde(default)]
-    code: Option<Box<RawValue>>,
-}
-
 impl Dump {
-    /// Reads a dump from JSON text.
-    pub fn parse(json: &[u8]) -> Result<Self, DumpError> {
-        refuse_wrapping(json)?;
-        Ok(serde_json::from_slice(json)?)
-    }
-
-    /// Reads a dump from a stream of JSON text.
-    pub fn read(mut json: impl io::Read) -> Result<Self, DumpError> {
-        Self::read_from(&mut json)
-    }
-
-    /// Not generic, so that the parser is compiled here. The program's crate is optimized for size.
-    #[inline(never)]
-    fn read_from(json: &mut dyn io::Read) -> Result<Self, DumpError> {
-        let mut start = Vec::new();
-        let read = json.take(START_BYTES).read_to_end(&mut start);
-        read.map_err(serde_json::Error::io)?;
-        refuse_wrapping(&start)?;
-        let whole = io::BufReader::new(start.as_slice().chain(json));
-        Ok(serde_json::from_reader(whole)?)
-    }
-
     /// Returns the fork that the dumped chain is, if the dump records one.
     pub fn fork(&self) -> Option<&ForkRecord> {
         self.praline.as_ref()?.fork.as_ref()
@@ -278,43 +182,35 @@ impl Dump {
 
     /// Returns whether the dump shows that its chain is no fork: by Praline's record, or else by a genesis block.
     pub fn is_standalone(&self) -> bool {
-        let is_genesis = |first: &Header| first.parent_hash.is_zero();
+        let is_genesis = |first: Header| first.parent_hash.is_zero();
         match &self.praline {
             Some(extension) => extension.fork.is_none(),
             None => self.first_header().is_some_and(is_genesis),
         }
     }
 
-    /// Estimates the memory of the accounts, codes and slots that a load would add to a chain.
-    /// Without a chain it counts all of them, which is faster.
-    pub fn added_state_bytes(&self, chain: Option<&Chain>) -> usize {
-        const ACCOUNT_BYTES: usize = 200;
-        const SLOT_BYTES: usize = 160;
-
-        let sizes = self.accounts.iter().map(|(address, account)| {
-            let has_account = |state: &&State| matches!(state.account(*address), Ok(Some(_)));
-            let Some(state) = chain.map(Chain::state).filter(has_account) else {
-                return ACCOUNT_BYTES + account.code.len() + SLOT_BYTES * account.storage.len();
-            };
-            let is_set = |slot: &&U256| {
-                state
-                    .storage(*address, **slot)
-                    .is_ok_and(|value| !value.is_zero())
-            };
-            SLOT_BYTES * account.storage.keys().filter(|slot| !is_set(slot)).count()
-        });
-        sizes.sum()
+    /// Returns the number of blocks in the dump.
+    pub fn blocks(&self) -> usize {
+        self.blocks.len()
     }
 
-    /// Returns whether the dump has an account.
-    pub(crate) fn lists(&self, address: Address) -> bool {
-        self.accounts.contains_key(&address)
+    /// Returns the number of accounts in the dump.
+    pub fn accounts(&self) -> usize {
+        self.accounts.count()
+    }
+
+    /// Estimates the size of the log entries that load the dump.
+    pub fn entry_bytes(&self) -> usize {
+        // Two hex digits make a byte, and the names of the fields take as much again.
+        let blocks = self.blocks.iter().map(|block| block.text.length / 4);
+        let transactions = self.transactions.iter().map(|mined| mined.record.length);
+        self.accounts.entry_bytes() + blocks.chain(transactions).sum::<usize>()
     }
 
     /// Returns the header of the dumped chain's first block, if the dump contains blocks.
-    pub fn first_header(&self) -> Option<&Header> {
-        let chain = self.canonical(None);
-        chain.values().next().map(|(_, block)| &block.header)
+    pub fn first_header(&self) -> Option<Header> {
+        let (_, (_, first)) = self.canonical(None).pop_first()?;
+        self.header_of(first)
     }
 
     /// Returns [`Options::fork_flags`] of the run that wrote the dump.
@@ -348,18 +244,14 @@ impl Dump {
 
     /// Returns the entry that marks the blocks without their transactions, as `--transaction-block-keeper` leaves them.
     pub fn lost_transactions(&self, chain: &Chain) -> Option<crate::command::Extension> {
-        let own = self
-            .blocks
-            .iter()
-            .filter(|block| block.header.number > chain.spec().genesis.number);
-        let full = own.filter(|block| !block.header.transaction_root_is_empty());
-        let (lost, whole): (Vec<_>, Vec<_>) = full.partition(|block| block.transactions.is_empty());
-        let first_block = lost
-            .iter()
-            .map(|block| block.header.number)
-            .max()?
-            .saturating_add(1);
-        let deletes_nothing = whole.iter().all(|block| block.header.number >= first_block);
+        let blocks = self.blocks.iter();
+        let own = blocks.filter(|block| block.number > chain.spec().genesis.number);
+        let full = own.filter(|block| block.had_transactions);
+        let (lost, whole): (Vec<&BlockOutline>, Vec<_>) =
+            full.partition(|block| block.transactions == 0);
+        let last_lost = lost.iter().map(|block| block.number).max()?;
+        let first_block = last_lost.saturating_add(1);
+        let deletes_nothing = whole.iter().all(|block| block.number >= first_block);
         deletes_nothing.then_some(crate::command::Extension::PruneTransactions { first_block })
     }
 
@@ -370,103 +262,22 @@ impl Dump {
         else {
             return false;
         };
-        let is_destroyed = |(address, account): (&Address, &DumpedAccount)| {
-            !account.code.is_empty()
-                && !extension.marks.local_storage.contains(address)
+        let is_destroyed = |address: &Address| {
+            !extension.marks.local_storage.contains(address)
                 && chain.state().has_lost_storage(*address)
         };
         own.base.has_network_of(&other.base)
-            && (own.base.hash != other.base.hash || self.accounts.iter().any(is_destroyed))
+            && (own.base.hash != other.base.hash
+                || self.accounts.contracts.iter().any(is_destroyed))
     }
 }
 
 /// Returns the parts that put the accounts of the genesis file on a new fork. There are none without such a file.
 ///
 /// `dump` is loaded afterwards. The dump of a fork is a complete state, so the accounts that it lists are left to it.
-pub fn genesis_parts(
-    chain: &Chain,
-    dump: Option<&Dump>,
-) -> Result<Vec<std::sync::Arc<LoadPart>>, Rejection> {
+pub fn genesis_parts(chain: &Chain, dump: Option<&Dump>) -> Result<Vec<LoadPart>, Rejection> {
     let dump = dump.filter(|dump| dump.fork().is_some());
     genesis_parts_except(chain, |address| {
-        dump.is_some_and(|dump| dump.lists(address))
+        dump.is_some_and(|dump| dump.accounts.lists(&address))
     })
-}
-
-/// The number of bytes in which [`Dump::read`] looks for text before the JSON.
-const START_BYTES: u64 = 1024;
-
-/// Refuses the forms in which dumps are copied from pages and repositories, for which JSON's errors say nothing.
-fn refuse_wrapping(start: &[u8]) -> Result<(), DumpError> {
-    let problem = match start.trim_ascii_start() {
-        [b'`', b'`', b'`', ..] | [b'~', b'~', b'~', ..] => {
-            "it begins with a Markdown fence; remove that line, and the fence at the end"
-        }
-        [b'/', b'/' | b'*', ..] | [b'#', ..] | [b'<', b'!', b'-', b'-', ..] => {
-            "it begins with a comment, which JSON does not allow; remove everything before the dump's first `{`"
-        }
-        text if text.starts_with(b"version https://git-lfs") => {
-            "it is a pointer of Git LFS; get its content with `git lfs pull`"
-        }
-        _ => return Ok(()),
-    };
-    Err(DumpError::Malformed(problem.to_owned()))
-}
-
-/// Parses the details of a transaction, whose gas by kind belongs to its trace.
-fn info<'de, D: Deserializer<'de>>(deserializer: D) -> Result<TransactionInfo, D::Error> {
-    let mut info = TransactionInfo::deserialize(deserializer)?;
-    if let Some(trace) = &mut info.traces {
-        trace.gas_by_kind = info.gas_by_kind;
-    }
-    Ok(info)
-}
-
-/// The memory of a receipt as a tree of JSON values, bytes. One with 80,000 logs takes a third of it.
-const RECEIPT_BYTES_MAX: usize = 256 << 20;
-
-/// Parses a receipt. alloy first builds a tree of all its values, also of unknown fields.
-fn receipt<'de, D: Deserializer<'de>>(deserializer: D) -> Result<DumpedReceipt, D::Error> {
-    let text = Box::<RawValue>::deserialize(deserializer)?;
-    if parsed_json_bytes(text.get().as_bytes()) > RECEIPT_BYTES_MAX {
-        return Err(de::Error::custom("a receipt has too many values"));
-    }
-    let (envelope, deposit_nonce) = match serde_json::from_str(text.get()) {
-        Ok(envelope) => (envelope, None),
-        Err(error) => match serde_json::from_str(text.get()) {
-            Ok(op_alloy_consensus::OpReceiptEnvelope::Deposit(deposit)) => {
-                let plain = ReceiptEnvelope::Legacy(deposit.receipt.inner.into());
-                (plain, deposit.receipt.deposit_nonce)
-            }
-            _ => return Err(de::Error::custom(error)),
-        },
-    };
-    Ok(DumpedReceipt {
-        envelope,
-        deposit_nonce,
-    })
-}
-
-/// The longest text of a number.
-const NUMBER_BYTES_MAX: usize = 100;
-
-/// Parses a number: a JSON number or hex text.
-fn number<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u64, D::Error> {
-    optional_number(deserializer)?.ok_or_else(|| de::Error::custom("a number is missing"))
-}
-
-fn optional_number<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<u64>, D::Error> {
-    let text = Option::<Box<RawValue>>::deserialize(deserializer)?;
-    let Some(text) = text else { return Ok(None) };
-    if text.get().len() > NUMBER_BYTES_MAX {
-        return Err(de::Error::custom("a number is too long"));
-    }
-    if let Ok(number) = text.get().parse() {
-        return Ok(Some(number));
-    }
-    let value: Value = serde_json::from_str(text.get()).map_err(de::Error::custom)?;
-    let wide: U256 = serde_json::from_value(value).map_err(de::Error::custom)?;
-    u64::try_from(wide)
-        .map(Some)
-        .map_err(|_| de::Error::custom(format!("{wide} is too large a number")))
 }

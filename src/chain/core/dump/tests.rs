@@ -3,12 +3,13 @@ use super::*;
 use crate::{
     audit::{audit_block, audit_states},
     cancel::{CancelFlag, NEVER_CANCELLED},
-    command::{Body, Cheat, load::parts},
+    command::{Body, Cheat},
     spec::Hardfork,
     state::StateRead as _,
     testing::{NOW_MS, TestNode, assert_same, spec, transaction},
 };
-use alloy::primitives::{TxKind, address, b256, bytes};
+use alloy::primitives::{Bytes, TxKind, U256, address, b256, bytes};
+use serde_json::{Value, value::RawValue};
 use std::sync::Arc;
 
 /// The output of anvil 1.7.1 with `--dump-state --preserve-historical-states` after three transactions and a cheat. The
@@ -56,9 +57,9 @@ fn dumped(node: &TestNode, historical: bool) -> Vec<u8> {
 
 fn load(node: &mut TestNode, json: &[u8]) {
     let dump = Dump::parse(json).unwrap();
-    for part in parts(dump.steps_for(&node.chain).unwrap()).unwrap() {
-        node.chain.check_load(&part).unwrap();
-        node.apply(Body::Load(Arc::new(part)));
+    let plan = dump.plan(Some(&node.chain), LoadMode::Replace).unwrap();
+    for part in plan.parts() {
+        node.apply(Body::Load(Arc::new(part.unwrap())));
     }
 }
 
@@ -253,6 +254,35 @@ fn a_dump_keeps_an_increase_that_no_block_has_used() {
 }
 
 #[test]
+fn a_storage_of_any_size_is_loaded_whole_in_any_order_of_fields() {
+    use crate::command::load::SLOTS_PER_CHANGE;
+    for count in [SLOTS_PER_CHANGE, 5 * SLOTS_PER_CHANGE + 1] {
+        let slots = (0..count).rev().map(|slot| format!(r#""{slot:#x}":"0x7""#));
+        let slots = slots.collect::<Vec<_>>().join(",");
+        let account = format!(r#"{{"storage":{{{slots}}},"x":[1],"balance":"0x5","nonce":"0x2"}}"#);
+        let json = format!(r#"{{"accounts":{{"{TO}":{account}}}}}"#);
+        let mut node = TestNode::new(spec(Hardfork::LATEST));
+        let dump = Dump::parse(json.as_bytes()).unwrap();
+        assert_eq!(
+            dump.added_state_bytes(&node.chain).unwrap(),
+            dump.state_bytes()
+        );
+
+        load(&mut node, json.as_bytes());
+        assert_eq!(node.chain.state().storage_of(TO).count(), count);
+        assert_eq!(node.chain.nonce(TO).unwrap(), 2);
+        assert_eq!(dump.added_state_bytes(&node.chain).unwrap(), 0);
+    }
+}
+
+#[test]
+fn a_full_disk_is_named() {
+    let full = io::Cursor::new([0; 1000]);
+    let error = Dump::read(&mut { ANVIL }, Some(Box::new(full))).unwrap_err();
+    assert!(error.to_string().contains("temporary file"), "{error}");
+}
+
+#[test]
 fn a_transaction_that_would_take_much_memory_is_refused() {
     let json = format!("[{}]", vec![r#"{"a":0}"#; 200_000].join(","));
     let json = serde_json::value::RawValue::from_string(json).unwrap();
@@ -277,12 +307,9 @@ fn text_before_the_json_is_named() {
         ),
     ] {
         let text = [start.as_bytes(), ANVIL].concat();
-        for refused in [Dump::parse(&text), Dump::read(&text[..])] {
-            let error = refused.unwrap_err().to_string();
-            assert!(error.contains(problem), "{error}");
-        }
+        let error = Dump::parse(&text).unwrap_err().to_string();
+        assert!(error.contains(problem), "{error}");
     }
-    assert_eq!(Dump::read(ANVIL).unwrap().blocks(), 4);
 }
 
 #[test]

@@ -1,14 +1,10 @@
 //! Call traces as a dump has them: a list of revm-inspectors' `CallTraceNode` for each transaction, without steps.
 
 use super::{
-    Dump, DumpError,
+    DumpError,
     json::{Out, Separator, data, field, quantity, quoted},
 };
-use crate::{
-    Chain,
-    command::{Extension, load::PART_BYTES},
-    dump::recorded::{Call, Encoder, Kind, LogPlace, Trace, result_named},
-};
+use crate::dump::recorded::{Call, Kind, LogPlace, Trace, result_named};
 use alloy::primitives::{Address, Bytes, Log, U256};
 use revm_inspectors::tracing::types::TraceMemberOrder;
 use serde::{Deserialize, Deserializer};
@@ -181,32 +177,4 @@ pub(super) fn read<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<
     let text = Box::<RawValue>::deserialize(deserializer)?;
     let nodes: Vec<Node> = serde_json::from_str(text.get()).unwrap_or_default();
     Ok(Trace::new(nodes.into_iter().map(Call::from).collect()))
-}
-
-impl Dump {
-    /// Returns the entries that bring the dump's traces to a chain, after the steps of [`Dump::steps_for`].
-    pub fn traces_for(&self, chain: &Chain) -> Vec<Extension> {
-        let mined = self.mined();
-        let (mut parts, mut bytes) = (Vec::<Vec<(u64, Bytes)>>::new(), 0);
-        for (number, (hash, block)) in self.blocks_for(chain) {
-            let mut encoder = Encoder::default();
-            for (index, _) in (0..).zip(&block.transactions) {
-                let mined = mined.get(&(hash, index));
-                encoder.push(mined.and_then(|mined| mined.info.traces.as_ref()));
-            }
-            if encoder.is_empty() {
-                continue;
-            }
-            let traces = encoder.finish(hash);
-            bytes += traces.len();
-            match parts.last_mut() {
-                Some(part) if bytes <= PART_BYTES => part.push((number, traces)),
-                _ => {
-                    bytes = traces.len();
-                    parts.push(vec![(number, traces)]);
-                }
-            }
-        }
-        parts.into_iter().map(Extension::Traces).collect()
-    }
 }

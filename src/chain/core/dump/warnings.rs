@@ -75,7 +75,7 @@ impl Dump {
 
     fn other_rules(&self, chain: &Chain, blocks: &Canonical<'_>) -> Option<String> {
         let (_, head) = blocks.values().next_back()?;
-        let own = rules(chain, &head.header);
+        let own = rules(chain, &self.header_of(head)?);
         let dumped = self.praline.as_ref()?.rules.iter();
         let differences = dumped.filter_map(|(flag, dumped)| {
             let own = own.get(flag).filter(|own| *own != dumped)?;
@@ -94,8 +94,8 @@ impl Dump {
     fn unconnected_blocks(&self, blocks: &Canonical<'_>) -> Option<String> {
         let first = *blocks.keys().next()?;
         let earlier = self.blocks.iter();
-        let earlier = earlier.filter(|block| block.header.number < first);
-        let count: usize = earlier.map(|block| block.transactions.len()).sum();
+        let earlier = earlier.filter(|block| block.number < first);
+        let count: usize = earlier.map(|block| block.transactions).sum();
         (count > 0).then(|| {
             format!(
                 "{count} transactions of the dump were not loaded, because their blocks are no ancestors of its block \
@@ -105,18 +105,13 @@ impl Dump {
     }
 
     fn missing_traces(&self, blocks: &Canonical<'_>) -> Option<String> {
-        let has_states = self.historical_states.as_ref();
-        if has_states.is_some_and(|states| !states.is_empty()) {
+        if !self.historical_states.is_empty() {
             return None;
         }
         let mined = self.mined();
-        let lacks_trace = |key| {
-            mined
-                .get(&key)
-                .is_none_or(|mined| mined.info.traces.is_none())
-        };
+        let lacks_trace = |key| mined.get(&key).is_none_or(|mined| !mined.has_trace);
         let keys = blocks.values().flat_map(|(hash, block)| {
-            let indices = 0..block.transactions.len() as u64;
+            let indices = 0..block.transactions as u64;
             indices.map(|index| (*hash, index))
         });
         let count = keys.filter(|key| lacks_trace(*key)).count();
@@ -134,8 +129,8 @@ fn lost_ranges(blocks: &Canonical<'_>) -> Option<String> {
     let pairs = blocks.keys().zip(blocks.iter().skip(1));
     let gaps = pairs.filter_map(|(before, (number, (_, block)))| {
         let (first, last) = (before + 1, number - 1);
-        let was_range = EmptyRange::number_of(&block.header.parent_hash) == last;
-        (first <= last && block.range.is_none() && was_range).then_some((first, last))
+        let was_range = EmptyRange::number_of(&block.parent_hash) == last;
+        (first <= last && !block.ends_range && was_range).then_some((first, last))
     });
     let gaps: Vec<_> = gaps.collect();
     let (first, last) = gaps.first()?;

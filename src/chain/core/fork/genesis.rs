@@ -13,7 +13,7 @@ use crate::{
     state::{AccountInfo, State, StateRead as _},
 };
 use alloy::primitives::{Address, Bytes, U256, keccak256, uint};
-use std::{collections::BTreeSet, sync::Arc};
+use std::collections::BTreeSet;
 
 /// The balance of a dev account that the file omits: anvil's 10,000 ether.
 const DEV_BALANCE: U256 = uint!(10_000_000_000_000_000_000_000_U256);
@@ -29,7 +29,7 @@ impl Fork {
 pub(crate) fn genesis_parts_except(
     chain: &Chain,
     is_left: impl Fn(Address) -> bool,
-) -> Result<Vec<Arc<LoadPart>>, Rejection> {
+) -> Result<Vec<LoadPart>, Rejection> {
     let spec = chain.configured_spec();
     let Some(fork) = chain.fork().filter(|_| has_genesis_file(spec)) else {
         return Ok(Vec::new());
@@ -52,7 +52,7 @@ pub(crate) fn genesis_parts_except(
     let steps = changes
         .into_iter()
         .map(|change| LoadStep::Accounts(vec![change]));
-    Ok(parts(steps)?.into_iter().map(Arc::new).collect())
+    parts(steps)
 }
 
 /// Returns the dev accounts that the genesis file omits, if there is such a file.

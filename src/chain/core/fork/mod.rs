@@ -248,7 +248,7 @@ impl Chain {
         };
         // Reading these first keeps a failure of the upstream node from leaving a fork without the file's accounts.
         let parts = genesis_parts_except(&next, |_| false).unwrap_or_default();
-        missing.extend(next.missing_for_load(parts.iter().map(|part| &**part)));
+        missing.extend(next.missing_for_load(&parts));
         missing
     }
 

@@ -10,7 +10,10 @@ use crate::{
     node::NodeError,
     telemetry::{Notice, Printer},
 };
-use praline_chain::{dump::Dump, startup::Filling};
+use praline_chain::{
+    dump::{Dump, Scratch},
+    startup::Filling,
+};
 use praline_replica::{
     api::Backend,
     load::{LoadError, is_taken, load_first},
@@ -21,7 +24,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// A dump in memory.
+/// A dump that is ready to be loaded.
 #[derive(Debug)]
 pub(in crate::node) struct ReadDump {
     path: PathBuf,
@@ -94,15 +97,20 @@ impl ReadDump {
     /// Reads a dump, plain or compressed.
     pub(in crate::node) async fn read(
         path: PathBuf,
+        files: &DumpFiles,
         printer: &Printer,
     ) -> Result<Self, DumpFileError> {
         let _notice = Notice::start(printer, format!("Reading `{}`", path.display()));
         let of = path.clone();
-        let read = tokio::task::spawn_blocking(move || Self::read_blocking(of)).await;
+        let scratch = files.dir.as_deref().map(praline_rpc::scratch_in);
+        let read = tokio::task::spawn_blocking(move || Self::read_blocking(of, scratch)).await;
         read.unwrap_or(Err(DumpFileError::Panicked(path)))
     }
 
-    fn read_blocking(path: PathBuf) -> Result<Self, DumpFileError> {
+    fn read_blocking(
+        path: PathBuf,
+        scratch: Option<Box<dyn Scratch>>,
+    ) -> Result<Self, DumpFileError> {
         let unreadable = |source: io::Error| DumpFileError::Read {
             path: path.clone(),
             source,
@@ -118,7 +126,8 @@ impl ReadDump {
             let advice = r#"the file is empty; to start a new chain, delete it or write {"accounts": {}} to it"#;
             return Err(unreadable(io::Error::other(advice)));
         }
-        let parsed = Dump::read(saved::json(Box::new(file)).map_err(unreadable)?);
+        let mut json = saved::json(Box::new(file)).map_err(unreadable)?;
+        let parsed = Dump::read(&mut json, scratch);
         let dump = parsed.map_err(|error| unloadable(&path, error))?;
         Ok(Self { path, stamp, dump })
     }

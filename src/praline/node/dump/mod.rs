@@ -54,6 +54,8 @@ pub(crate) struct DumpFiles {
     fork_flags: Option<B256>,
     /// The block that those flags name.
     pinned_block: Option<u64>,
+    /// The first member's directory, in which a dump waits while it is loaded.
+    dir: Option<PathBuf>,
     /// The last dumps. The writer of the next one holds the lock.
     last: Arc<Mutex<LastDumps>>,
 }
@@ -139,6 +141,7 @@ impl From<&FilesConfig> for DumpFiles {
             dumped_version: Arc::default(),
             fork_flags: None,
             pinned_block: None,
+            dir: None,
             last: Arc::default(),
         }
     }
@@ -157,6 +160,7 @@ impl DumpFiles {
 
     fn recorded_in(self, dir: Option<&Path>) -> Self {
         Self {
+            dir: dir.map(Path::to_owned),
             last: Arc::new(Mutex::new(LastDumps::read(dir))),
             ..self
         }

@@ -4,6 +4,7 @@
 use crate::config::text;
 use alloy::primitives::hex;
 use flate2::bufread::GzDecoder;
+use praline_types::memory::{BUDGET, User};
 use std::io::{self, BufRead, BufReader, Cursor, Read};
 
 /// The magic bytes of gzip (RFC 1952).
@@ -19,7 +20,16 @@ pub(super) fn json(mut file: Box<dyn BufRead>) -> io::Result<Box<dyn Read>> {
         _ => {}
     }
     let mut bytes = Vec::new();
-    file.read_to_end(&mut bytes)?;
+    while let part @ [_, ..] = file.fill_buf()? {
+        let length = part.len();
+        let room = BUDGET.grow_buffer(&mut bytes, length, usize::MAX, User::Dumps);
+        room.map_err(io::Error::other)?;
+        bytes.extend_from_slice(part);
+        file.consume(length);
+    }
+    // The text is decoded once, and its hex once more.
+    let memory = BUDGET.reserve(User::Dumps, bytes.len() / 2 * 3);
+    let _memory = memory.map_err(io::Error::other)?;
     let text = text::decode(&bytes)?;
     drop(bytes);
     let Some(digits) = text.trim().trim_matches('"').strip_prefix("0x") else {

@@ -12,7 +12,7 @@ use std::{
     fs,
     num::NonZeroU32,
     path::Path,
-    sync::LazyLock,
+    sync::{LazyLock, Once},
     time::{Duration, Instant},
 };
 use system::MemoryLimits;
@@ -66,9 +66,19 @@ pub(crate) fn is_mapped_out() -> bool {
 
 /// Lets large requests ask for their memory, in a process that runs this many members.
 pub(crate) fn start_measuring(members: usize) {
-    if cfg!(target_os = "linux") {
-        BUDGET.measure_with(measure_free, members);
+    static CHECKED: Once = Once::new();
+    if !cfg!(target_os = "linux") {
+        return;
     }
+    BUDGET.measure_with(measure_free, members);
+    CHECKED.call_once(|| {
+        if measure_free().is_none() {
+            tracing::warn!(
+                "`/proc/self/status` does not show the memory of this process, so it cannot keep \
+                 within a limit; mount `/proc` to change that"
+            );
+        }
+    });
 }
 
 fn measure_free() -> Option<Free> {

@@ -67,7 +67,7 @@ impl MemoryLimits {
     /// The system can drop the pages of files on a disk, so those never count.
     pub(super) fn measure(&self, read: ReadFile<'_>) -> Option<MemoryUse> {
         let status = read(Path::new("/proc/self/status"))?;
-        let resident = bytes_after("RssAnon:", &status)?;
+        let resident = resident_bytes(&status)?;
         let usable = MemoryUse::new(resident, self.lowest).usable();
         let own = MemoryUse::new(under_ulimit(&status, resident, usable), self.lowest);
         self.in_shared_scopes(read, resident)
@@ -78,7 +78,7 @@ impl MemoryLimits {
     /// Returns how much the process can allocate before any of the limits stops it.
     pub(super) fn measure_free(&self, read: ReadFile<'_>) -> Option<Free> {
         let status = read(Path::new("/proc/self/status"))?;
-        let resident = bytes_after("RssAnon:", &status)?;
+        let resident = resident_bytes(&status)?;
         let scopes = self.in_shared_scopes(read, resident);
         let untouched = scopes
             .map(|scope| scope.limit.saturating_sub(scope.used))
@@ -113,6 +113,11 @@ impl MemoryLimits {
             .filter_map(move |(limit, file)| Some(in_group(&read(file)?, *limit, resident)));
         groups.chain(machine)
     }
+}
+
+/// gVisor reports only the resident memory as a whole, which includes the program's file.
+fn resident_bytes(status: &str) -> Option<u64> {
+    bytes_after("RssAnon:", status).or_else(|| bytes_after("VmRSS:", status))
 }
 
 /// On a machine, this process can grow by what neither other programs nor files on tmpfs take.
@@ -253,6 +258,19 @@ mod tests {
             ];
             assert_eq!(measured("4:memory:/", &files, 1948), figures);
         }
+    }
+
+    #[test]
+    fn the_short_status_of_gvisor_is_enough() {
+        let read = |path: &Path| {
+            let status = "VmSize:\t900000 kB\nVmRSS:\t102400 kB\nVmData:\t300000 kB\nThreads:\t9\n";
+            (path == "/proc/self/status").then(|| status.to_owned())
+        };
+        let limits = MemoryLimits::find(&read);
+        let used = limits.measure(&read).map(|memory| memory.used);
+        assert_eq!(used, Some(100 * MIB));
+        let used = limits.measure_free(&read).map(|free| free.used);
+        assert_eq!(used, Some(100 << 20));
     }
 
     #[test]

@@ -15,9 +15,10 @@ use praline_replica::{
     api::Backend,
     import::{ImportError, import_blocks},
 };
+use praline_types::memory::{BUDGET, User};
 use std::{
     fs::File,
-    io::{self, BufRead as _, BufReader, Read},
+    io::{self, BufReader, Read},
     path::{Path, PathBuf},
     sync::Arc,
     thread,
@@ -97,9 +98,15 @@ impl<R: Read> BlockReader<R> {
         if length > BLOCK_BYTES_MAX {
             return Err(malformed("a block of more than 64 MiB"));
         }
-        let start = block.len();
-        block.resize(start + length, 0);
-        self.input.read_exact(&mut block[start..])?;
+        let room = BUDGET.grow_buffer(&mut block, length, 0, User::Dumps);
+        room.map_err(io::Error::other)?;
+        if (&mut self.input)
+            .take(length as u64)
+            .read_to_end(&mut block)?
+            < length
+        {
+            return Err(malformed("the file ends within a block"));
+        }
         Ok(Some(block))
     }
 }
@@ -192,26 +199,25 @@ fn recover_all(raw: Vec<RawBlock>) -> Result<Vec<Arc<ImportedBlock>>, DecodeErro
     })
 }
 
-/// Returns the digest of a file. That of a pipe, which can be read only once, is new each time.
+/// Checks that a file consists of whole blocks, and returns its digest. A pipe can be read only
+/// once, so it is not checked, and its digest is new each time.
+pub(crate) fn check_file(path: &Path) -> io::Result<B256> {
+    let mut hasher = Keccak256::new();
+    if !path.metadata()?.is_file() {
+        hasher.update(crate::node::clock::now_ms().to_be_bytes());
+        return Ok(hasher.finalize());
+    }
+    let mut reader = BlockReader::new(BufReader::new(File::open(path)?));
+    while let Some(block) = reader.next_block()? {
+        hasher.update(block);
+    }
+    Ok(hasher.finalize())
+}
+
+/// Runs [`check_file`] on a thread.
 pub(crate) async fn digest_of(path: &Path) -> Result<B256, ChainFileError> {
     let file = path.to_owned();
-    let read = move || {
-        let mut hasher = Keccak256::new();
-        if !file.metadata()?.is_file() {
-            hasher.update(crate::node::clock::now_ms().to_be_bytes());
-            return Ok(hasher.finalize());
-        }
-        let mut input = BufReader::new(File::open(file)?);
-        loop {
-            let bytes = input.fill_buf()?;
-            if bytes.is_empty() {
-                return Ok(hasher.finalize());
-            }
-            hasher.update(bytes);
-            let length = bytes.len();
-            input.consume(length);
-        }
-    };
+    let read = move || check_file(&file);
     let digest = tokio::task::spawn_blocking(read).await;
     let digest = digest.unwrap_or_else(|error| Err(io::Error::other(error)));
     digest.map_err(|source| ChainFileError::Read {

@@ -38,6 +38,7 @@ use praline_consensus::{
 use praline_net::Tokio;
 use praline_replica::backup::{BackupError, BackupHasher, BackupReader, Manifest, stored_chain};
 use praline_types::LogPosition;
+use praline_types::memory::{BUDGET, Shortage, User};
 use std::{
     fs::{self, File},
     io::{self, BufReader, Read},
@@ -96,6 +97,19 @@ pub(crate) enum RestoreError {
         .0.display()
     )]
     OtherSibling(PathBuf),
+    /// The process lacks the memory for the backup's state.
+    #[error(
+        "`{}` was not restored, because its state needs about {state_mib} MiB, and {shortage}",
+        path.display()
+    )]
+    TooLarge {
+        /// The backup.
+        path: PathBuf,
+        /// The memory of its state.
+        state_mib: usize,
+        /// What is missing.
+        shortage: Shortage,
+    },
     /// The directory or the config.
     #[error(transparent)]
     Node(#[from] NodeError),
@@ -413,6 +427,14 @@ fn write_chain(
         source,
     })?;
     open(file)?.install(&archive, &record).map_err(of_file)?;
+    let state_bytes = archive.stored_state_bytes()?;
+    crate::node::memory::start_measuring(1);
+    let memory = BUDGET.reserve_small_objects(User::Dumps, state_bytes);
+    let _memory = memory.map_err(|shortage| RestoreError::TooLarge {
+        path: file.to_owned(),
+        state_mib: state_bytes.div_ceil(1 << 20),
+        shortage,
+    })?;
     // Recomputes the state's root.
     let stored = stored_chain(&config.rules(), &archive).map_err(|error| of_file(error.into()))?;
     match stored {

@@ -73,7 +73,7 @@ impl InitialData {
         let path = dumps.to_load();
         let mut dump = None;
         if let Some(path) = path.clone().filter(|_| is_first_start) {
-            dump = match ReadDump::read(path, printer).await {
+            dump = match ReadDump::read(path, dumps, printer).await {
                 Err(error) if has_all_members => return Err(error.into()),
                 read => Some(read),
             };
@@ -123,7 +123,7 @@ impl InitialData {
             let (None, Some(path)) = (&self.dump, &self.path) else {
                 break;
             };
-            self.dump = Some(ReadDump::read(path.clone(), printer).await);
+            self.dump = Some(ReadDump::read(path.clone(), dumps, printer).await);
         }
         match self.try_initialize(initializer).await {
             Ok(true) => return Ok(false),

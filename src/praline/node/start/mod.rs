@@ -97,6 +97,7 @@ pub(crate) async fn start(
         changes,
     } = plan;
     let dumps = DumpFiles::of(&config, surveys.first().map(|survey| &*survey.path));
+    super::memory::start_measuring(slots.len());
     let initial_data =
         InitialData::read(&config, &dumps, &surveys, root.is_some(), printer).await?;
     if root.is_some() && config.resumed.is_none() && !surveys.iter().any(DirSurvey::is_used) {

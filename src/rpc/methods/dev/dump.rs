@@ -27,7 +27,6 @@ use praline_replica::{
     load::{LoadError, load_dump, merge_dump},
 };
 use praline_types::memory::{BUDGET, User};
-pub(crate) use read::parse as parse_dump;
 use std::{io, sync::Arc};
 
 pub(super) const METHODS: &[Method] = methods![
@@ -123,9 +122,9 @@ impl<W: io::Write> io::Write for Cancellable<W> {
 async fn load_state(call: Call, bytes: Bytes) -> RpcResult {
     let text_limit = call.node.limits().dump_bytes(call.group());
     let memory_limit = call.node.limits().dump_memory_bytes(call.group());
-    let chain = call.backend.local();
-    let work = move || read::read(&bytes, &chain, text_limit, memory_limit);
-    let (dump, _memory) = call.run(work).await?;
+    let scratch = call.node.host.scratch();
+    let work = move || read::read(&bytes, scratch, text_limit, memory_limit);
+    let dump = call.run(work).await?;
 
     check_network(&dump, &*call.chain().await?)?;
     let had_snapshots = has_snapshots(&call.backend.local());
@@ -175,8 +174,15 @@ fn has_snapshots(chain: &Chain) -> bool {
 impl From<LoadError> for RpcError {
     fn from(error: LoadError) -> Self {
         match error {
+            LoadError::Dump(DumpError::Memory(_)) | LoadError::TooLarge { .. } => {
+                Self::limit_exceeded(format!(
+                    "{error}. The dump was not loaded, and nothing was changed; give the node more \
+                     memory"
+                ))
+            }
+            LoadError::Dump(DumpError::Rejected(rejection)) => rejection.into(),
+            LoadError::Dump(error @ DumpError::Scratch(_)) => Self::server(error.to_string()),
             LoadError::Dump(error) => Self::invalid_params(error.to_string()),
-            LoadError::Rejected(rejection) => rejection.into(),
             LoadError::Write(WriteError::Unavailable(fault))
                 if fault.may_happen && fault.outage.is_none() =>
             {

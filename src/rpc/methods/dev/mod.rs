@@ -14,7 +14,6 @@ mod snapshots;
 mod tenderly;
 
 use super::table::Method;
-pub(crate) use dump::parse_dump;
 
 pub(super) static TABLES: &[&[Method]] = &[
     anvil::METHODS,

@@ -18,7 +18,6 @@ use hyper::{StatusCode, body::Bytes, header::HeaderValue};
 use std::{
     collections::VecDeque,
     future::poll_fn,
-    io::ErrorKind,
     sync::Arc,
     task::{Context, Poll, ready},
 };
@@ -172,12 +171,8 @@ impl Uplink {
                 Some(Ok(Message::Close(Some(frame)))) if frame.code != wire::MOVE => {
                     Err(End::Relayed(frame))
                 }
-                Some(Err(tungstenite::Error::Io(error)))
-                    if error.kind() == ErrorKind::OutOfMemory =>
-                {
-                    Err(End::Busy)
-                }
-                Some(Ok(Message::Close(_)) | Err(_)) | None => Err(End::MemberLost),
+                Some(Err(error)) => Err(End::of_refusal(&error).unwrap_or(End::MemberLost)),
+                Some(Ok(Message::Close(_))) | None => Err(End::MemberLost),
                 Some(Ok(control)) => {
                     counted.leave_out(control.len() + CONTROL_HEAD_BYTES);
                     continue;

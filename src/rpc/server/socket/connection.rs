@@ -23,7 +23,7 @@ use tokio::{
     io::{self, AsyncRead},
     time::{interval, timeout},
 };
-use tokio_tungstenite::tungstenite::protocol::CloseFrame;
+use tokio_tungstenite::tungstenite::{self, protocol::CloseFrame};
 
 /// How long a client may keep sending a rejected message before the connection is closed.
 const DRAIN_TIME: Duration = Duration::from_secs(5);
@@ -68,6 +68,8 @@ pub(crate) enum End {
     TooLarge(usize),
     #[error("too many large messages are in progress (`server.incoming_bytes_max`)")]
     Busy,
+    #[error("the node is short of memory for a message of this size: send less, or give it more")]
+    ShortOfMemory,
     #[error("too many large events are unread (`server.filter_bytes_max`)")]
     EventsUnread,
     #[error("this node has skipped events: subscribe again")]
@@ -91,6 +93,22 @@ pub(crate) enum End {
     /// A member has closed the socket behind a gateway.
     #[error("{}", .0.reason)]
     Relayed(CloseFrame),
+}
+
+impl End {
+    /// Returns the reason for which a [counted](crate::server::incoming::Counted) stream has refused
+    /// a message, if that is the error.
+    pub(crate) fn of_refusal(error: &tungstenite::Error) -> Option<Self> {
+        match error {
+            tungstenite::Error::Io(error) => error.get_ref()?.downcast_ref().cloned(),
+            _ => None,
+        }
+    }
+
+    /// Returns whether the connection ends in the middle of a message that it does not take.
+    pub(super) fn refuses_message(&self) -> bool {
+        matches!(self, Self::TooLarge(_) | Self::Busy | Self::ShortOfMemory)
+    }
 }
 
 impl From<Unread> for End {
@@ -122,7 +140,7 @@ pub(crate) async fn close(transport: impl Transport, end: &End) {
     let Ok(mut rest) = timeout(EVICTION_TIME, transport.close(end)).await else {
         return;
     };
-    if matches!(end, End::TooLarge(_) | End::Busy) {
+    if end.refuses_message() {
         // Drain the input: with unread bytes the OS would reset the connection, and the client would never see the
         // reason.
         let _ = timeout(DRAIN_TIME, io::copy(&mut rest, &mut io::sink())).await;

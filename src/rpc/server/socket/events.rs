@@ -108,11 +108,13 @@ impl Events {
         sending: impl Future<Output = Result<T, E>>,
     ) -> Result<T, Unread> {
         let mut sending = pin!(timeout(self.time_max, sending));
+        let mut wanted = pin!(praline_net::memory_wanted());
         let mut is_open = true;
         loop {
             let event = tokio::select! {
                 biased;
                 sent = &mut sending => return sent.ok().and_then(Result::ok).ok_or(Unread),
+                () = &mut wanted => return Err(Unread),
                 event = self.queue.recv(), if is_open => event,
             };
             match event {

@@ -164,7 +164,7 @@ impl Transport for Socket {
 
     /// A refused message gets an error without an id. The protocol has no words for other ends.
     async fn close(mut self, end: &End) -> impl AsyncRead + Send + Unpin {
-        if matches!(end, End::TooLarge(_) | End::Busy) {
+        if end.refuses_message() {
             let refusal = ResponsePayload::from(Err(RpcError::invalid_request(end.to_string())));
             let _ = self.send(Reply::to_call("null", refusal)).await;
         }
@@ -202,7 +202,8 @@ impl Values {
     /// Returns the memory reservation of the last value, and starts counting the bytes after it.
     fn take_room(&mut self) -> Option<Reservation> {
         let room = self.counted.finish();
-        self.counted.add(self.buffer.len());
+        // These bytes have arrived already, so only the next read can be refused.
+        let _ = self.counted.add(self.buffer.len());
         room
     }
 
@@ -217,7 +218,7 @@ impl Values {
         while !self.counted.is_overdue() {
             match timeout(CHECK_INTERVAL, from.read_buf(&mut self.buffer)).await {
                 Ok(Ok(0) | Err(_)) => return Err(End::Gone),
-                Ok(Ok(read)) => return self.counted.add(read).then_some(()).ok_or(End::Busy),
+                Ok(Ok(read)) => return self.counted.add(read),
                 Err(_) => {}
             }
         }

@@ -28,7 +28,7 @@ use hyper::{
     upgrade::{OnUpgrade, Upgraded},
 };
 use hyper_util::rt::TokioIo;
-use std::{io::ErrorKind, sync::Arc};
+use std::sync::Arc;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt as _};
 use tokio_tungstenite::{
     WebSocketStream,
@@ -259,13 +259,11 @@ impl Transport for Socket {
                 counted.leave_out(other.len() + CONTROL_HEAD_BYTES);
                 Ok(None)
             }
-            Some(Err(tungstenite::Error::Io(error))) if error.kind() == ErrorKind::OutOfMemory => {
-                Err(End::Busy)
-            }
             Some(Err(tungstenite::Error::Capacity(_))) => {
                 Err(End::TooLarge(limit.unwrap_or_default()))
             }
-            Some(Err(_)) | None => Err(End::Gone),
+            Some(Err(error)) => Err(End::of_refusal(&error).unwrap_or(End::Gone)),
+            None => Err(End::Gone),
         }
     }
 
@@ -301,6 +299,7 @@ impl Transport for Socket {
             End::Lagged | End::Revoked => CloseCode::Policy,
             End::Crowded
             | End::Busy
+            | End::ShortOfMemory
             | End::EventsUnread
             | End::CutOff
             | End::Skipped

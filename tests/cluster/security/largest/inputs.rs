@@ -13,7 +13,7 @@ const LOOP: &str = "0x00000000000000000000000000000000000c0de2";
 /// Returns 3 MiB.
 const TALKER: &str = "0x00000000000000000000000000000000000c0de3";
 /// Writes a thousand slots.
-const WRITER: &str = "0x00000000000000000000000000000000000c0de4";
+pub(super) const WRITER: &str = "0x00000000000000000000000000000000000c0de4";
 /// Fills 1 MiB of memory, and calls itself.
 const DIVER: &str = "0x00000000000000000000000000000000000c0de5";
 /// Has 4 MiB of code.
@@ -204,8 +204,20 @@ pub(super) fn accounts_dump(count: usize) -> String {
         .map(|index| format!(r#""{:#042x}":{account}"#, 0x1000_0000 + index))
         .collect();
 
+    compressed(&format!(r#"{{"accounts":{{{}}}}}"#, accounts.join(",")))
+}
+
+/// Returns the JSON of a dump in which [`WRITER`] has this many slots.
+pub(super) fn slots_dump(count: usize) -> String {
+    let slots = Vec::from_iter((0..count).map(|slot| format!(r#""{slot:#x}":"0x7""#)));
+    let storage = slots.join(",");
+    let account = format!(r#"{{"nonce":1,"balance":"0x0","storage":{{{storage}}}}}"#);
+    format!(r#"{{"accounts":{{"{WRITER}":{account}}}}}"#)
+}
+
+/// Returns a dump as the parameter of `anvil_loadState`.
+pub(super) fn compressed(json: &str) -> String {
     let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
-    let json = format!(r#"{{"accounts":{{{}}}}}"#, accounts.join(","));
     encoder.write_all(json.as_bytes()).unwrap();
     format!(r#""{}""#, hex::encode_prefixed(encoder.finish().unwrap()))
 }

@@ -1,14 +1,14 @@
 //! Checks what a small process says when a response, a dump or a filter does not fit.
 
 use super::{
-    body, fingerprint,
-    inputs::{LOGGER, accounts_dump, deploy_contracts, send_to},
-    refusal, start_limited, until_writes_resume,
+    RULES, body, fingerprint,
+    inputs::{LOGGER, accounts_dump, compressed, deploy_contracts, send_to, slots_dump},
+    refusal, start_limited, until_writes_resume, within,
 };
-use crate::harness::lacks_linux;
+use crate::harness::{Running, lacks_linux};
 use futures::future::join_all;
 use serde_json::json;
-use std::time::Duration;
+use std::{fs, time::Duration};
 use tokio::time::sleep;
 
 #[tokio::test]
@@ -39,13 +39,12 @@ async fn a_dump_that_does_not_fit_changes_nothing() {
     let (mut running, _dir) = start_limited("-d 524288", 3).await;
     let before = fingerprint(&mut running.nodes[0]).await;
 
-    // The first dump fits while it is read, but not as three chains. The second one never does.
-    for accounts in [400_000, 3_000_000] {
-        let load = body("anvil_loadState", &accounts_dump(accounts));
-        let message = refusal(running.port, &load).await.unwrap().unwrap();
-        assert!(message.contains("nothing was changed"), "{message}");
-        assert_eq!(fingerprint(&mut running.nodes[0]).await, before);
+    let load = body("anvil_loadState", &compressed(&slots_dump(1_300_000)));
+    let message = refusal(running.port, &load).await.unwrap().unwrap();
+    for expected in ["needs about 199 MiB", "nothing was changed"] {
+        assert!(message.contains(expected), "{message}");
     }
+    assert_eq!(fingerprint(&mut running.nodes[0]).await, before);
 
     let load = body("anvil_loadState", &accounts_dump(100_000));
     assert_eq!(refusal(running.port, &load).await.unwrap(), None);
@@ -57,7 +56,12 @@ async fn an_abandoned_filter_gives_way_to_writes() {
     if lacks_linux("a limit on memory") {
         return;
     }
-    let (mut running, _dir) = start_limited("-d 524288", 3).await;
+    // Members that share their blocks would need three times as many to run short.
+    let dir = tempfile::tempdir().unwrap();
+    let unshared = "[cluster]\nexecute_on_each_member = true\n";
+    fs::write(dir.path().join("unshared.toml"), unshared).unwrap();
+    let flags = [&RULES[..], &["--config=unshared.toml"]].concat();
+    let mut running = Running::start_through(&within("-d 524288"), dir.path(), 3, &flags).await;
     // Emits 20,000 logs, each with two topics and a word of data.
     let code = "0x614e205b808060205fa26001900380600357";
     running.ask("anvil_setCode", json!([LOGGER, code])).await;

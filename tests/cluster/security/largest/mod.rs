@@ -4,6 +4,7 @@
 
 mod inputs;
 mod known_cases;
+mod other_sources;
 
 use crate::harness::{Connection, Running, eventually, lacks_linux, network::DEV};
 use futures::future::join_all;
@@ -16,6 +17,7 @@ use std::{
 };
 use tempfile::TempDir;
 
+const RULES: [&str; 4] = ["--hardfork", "prague", "--gas-limit", "30000000"];
 const CLIENTS: usize = 4;
 const SHORT_ROUNDS: u64 = 12;
 const UNREFUSED_BODY_BYTES: usize = 1 << 20;
@@ -97,12 +99,13 @@ fn body(method: &str, parameters: &str) -> String {
 /// Starts nodes in one process, under a limit such as `-d 393216`.
 async fn start_limited(limit: &str, nodes: u16) -> (Running, TempDir) {
     let dir = tempfile::tempdir().unwrap();
-    let through = ["sh", "-c", &format!(r#"ulimit {limit}; exec "$@""#), "sh"].map(str::to_owned);
-    let flags = ["--hardfork", "prague", "--gas-limit", "30000000"];
-    (
-        Running::start_through(&through, dir.path(), nodes, &flags).await,
-        dir,
-    )
+    let running = Running::start_through(&within(limit), dir.path(), nodes, &RULES).await;
+    (running, dir)
+}
+
+/// Returns the words that run a program under such a limit.
+fn within(limit: &str) -> [String; 4] {
+    ["sh", "-c", &format!(r#"ulimit {limit}; exec "$@""#), "sh"].map(str::to_owned)
 }
 
 /// Sends a request, and returns the message if the node refuses it for lack of memory or room.

@@ -4,8 +4,8 @@ use crate::{
     archive::store::Order,
     audit::{audit_block, audit_reads, audit_states},
     cancel::NEVER_CANCELLED,
-    command::{Body, Cheat, Outcome, load::parts},
-    dump::{self, Dump},
+    command::{Body, Cheat, Outcome},
+    dump::{self, Dump, LoadMode},
     history::blocks,
     spec::Hardfork,
     testing::{TestNode, assert_same, spec, transaction},
@@ -63,7 +63,9 @@ fn dumped(node: &TestNode, historical: bool) -> Vec<u8> {
 }
 
 fn load(node: &mut TestNode, json: &[u8]) -> Result<(), Rejection> {
-    for part in parts(Dump::parse(json).unwrap().steps().unwrap()).unwrap() {
+    let dump = Dump::parse(json).unwrap();
+    let plan = dump.plan(None, LoadMode::Replace).unwrap();
+    for part in plan.parts().map(Result::unwrap) {
         node.chain.check_load(&part)?;
         node.apply(Body::Load(Arc::new(part)));
     }

@@ -1,5 +1,6 @@
 #![allow(clippy::unwrap_used)]
 use super::*;
+use crate::command::load::parts;
 use crate::{
     archive::Order,
     command::{Body, Cheat, Outcome},
@@ -260,14 +261,14 @@ fn a_large_dump_goes_in_parts() {
         record: vec![7; 1 << 20].into(),
         has_state: false,
     };
-    let parts = parts((0..10).map(|_| step())).unwrap();
-    let sizes: Vec<_> = parts.iter().map(|part| part.steps.len()).collect();
+    let grouped = parts((0..10).map(|_| step())).unwrap();
+    let sizes: Vec<_> = grouped.iter().map(|part| part.steps.len()).collect();
     assert_eq!(sizes, [4, 4, 2]);
     let huge = LoadStep::Block {
         record: vec![7; STEP_BYTES_MAX + 1].into(),
         has_state: false,
     };
-    let refused = super::parts([huge]).unwrap_err().to_string();
+    let refused = parts([huge]).unwrap_err().to_string();
     assert!(refused.contains("11534337 bytes"), "{refused}");
 }
 

@@ -4,8 +4,8 @@ use alloy::primitives::{Address, B256, Bytes, TxKind, U256, bytes, hex};
 use praline_chain_core::dump::recorded::{Call, Encoder, Kind, LogPlace, Trace, decode, loaded};
 use praline_chain_core::{
     cancel::{CancelFlag, NEVER_CANCELLED},
-    command::{Body, Cheat, Extension, load::parts},
-    dump::{Dump, Options},
+    command::{Body, Cheat, Extension},
+    dump::{Dump, LoadMode, Options},
     spec::Hardfork,
     testing::{TestNode, spec, transaction},
 };
@@ -97,10 +97,11 @@ fn dumped(node: &TestNode, stopwatch: &dyn Stopwatch) -> Vec<u8> {
 
 fn load(node: &mut TestNode, json: &[u8]) {
     let dump = Dump::parse(json).unwrap();
-    for part in parts(dump.steps().unwrap()).unwrap() {
+    let plan = dump.plan(None, LoadMode::Replace).unwrap();
+    for part in plan.parts().map(Result::unwrap) {
         node.apply(Body::Load(Arc::new(part)));
     }
-    for extension in dump.traces_for(&node.chain) {
+    for extension in plan.traces().map(Result::unwrap) {
         let Extension::Traces(traces) = extension else {
             panic!("{extension:?}");
         };

@@ -97,7 +97,7 @@ async fn an_unfinished_value_is_dropped_if_others_wait() {
     let (_client, mut silent) = tokio::io::duplex(1);
     let patience = 4 * CHECK_INTERVAL;
     assert!(timeout(patience, values.read(&mut silent)).await.is_err());
-    assert!(!incoming.message().add(3 * READ_BYTES));
+    assert!(incoming.message().add(3 * READ_BYTES).is_err());
     let read = timeout(patience, values.read(&mut silent)).await;
     assert!(matches!(read, Ok(Err(End::Busy))));
 }
