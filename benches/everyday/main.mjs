@@ -56,7 +56,7 @@ function figure(/** @type {number} */ value) {
   return value >= 10 ? Math.round(value).toLocaleString('en') : value.toFixed(2);
 }
 
-const columns = ['anvil', 'one node', 'default', 'one node ÷ anvil', 'default ÷ anvil'];
+const columns = ['anvil', 'one node', 'default', 'one node ÷ anvil', 'default ÷ anvil', 'default ÷ one node', 'memory: default ÷ one node'];
 if (values.baseline) columns.push('one node ÷ baseline', 'default ÷ baseline', 'memory: one node ÷ baseline', 'memory: default ÷ baseline');
 console.log(`| CPU, ms | ${columns.join(' | ')} |\n| --- |${' --: |'.repeat(columns.length)}`);
 for (const workload of chosen) {
@@ -74,7 +74,7 @@ for (const workload of chosen) {
     const [anvil, single, cluster, ...baseline] = targets.map(({ samples }) => median(samples.map((sample) => sample.cpuMs)));
     const peaks = targets.slice(1).map(({ samples }) => median(samples.map((sample) => sample.peakKib)));
     const own = [single, cluster];
-    const compared = [...own.map((ms) => ms / anvil), ...baseline.map((ms, index) => own[index] / ms)];
+    const compared = [...own.map((ms) => ms / anvil), cluster / single, peaks[1] / peaks[0], ...baseline.map((ms, index) => own[index] / ms)];
     compared.push(...peaks.slice(own.length).map((kib, index) => peaks[index] / kib));
     console.log(`| ${titleOf(workload, size)} | ${[anvil, ...own, ...compared].map(figure).join(' | ')} |`);
     rows.push(own);
@@ -84,6 +84,6 @@ for (const workload of chosen) {
   const ratios = tenfold.map((ms, index) => ms / usual[index]);
   // The small block of a quick run costs no more than an idle cluster varies.
   const isMissed = !values.quick && ratios.some((ratio) => ratio <= 0 || ratio > TENFOLD_COST_MAX);
-  console.log(`| the ratio of these two, at most ${TENFOLD_COST_MAX}${isMissed ? ', **missed**' : ''} | | ${ratios.map(figure).join(' | ')} | | |`);
+  console.log(`| the ratio of these two, at most ${TENFOLD_COST_MAX}${isMissed ? ', **missed**' : ''} | | ${ratios.map(figure).join(' | ')} | | | | |`);
   if (isMissed) process.exitCode = 1;
 }

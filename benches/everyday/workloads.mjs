@@ -151,8 +151,8 @@ export const workloads = {
     title: 'N transactions that each compute with 14 million gas',
     sizes: [10],
     async prepare(url, size) {
-      // Squares a number 300,000 times.
-      await rpc(url, 'anvil_setCode', [COUNTER, '0x620493e05b80800250600190038060045700']);
+      // Squares a number 360,000 times.
+      await rpc(url, 'anvil_setCode', [COUNTER, '0x62057e405b80800250600190038060045700']);
       return () => repeat(size, () => transact(url, { from, to: COUNTER, gas: hex(20_000_000) }));
     },
   },

@@ -27,7 +27,7 @@ use praline_replica::{
     chains::{ChainCost, ChainError, ChainSummary, Chains, HeldChain, NewChain},
     load::LoadError,
 };
-use praline_types::memory::User;
+use praline_types::memory::{BUDGET, User};
 use serde_json::{Value, json};
 use std::{io::ErrorKind, sync::Arc};
 
@@ -300,6 +300,9 @@ async fn copy(
         }
     };
     let dump = call.run(work).await?;
+    // The load asks again, but only after the new chain has begun.
+    let is_in_memory = chains.main().archive().is_in_memory();
+    BUDGET.reserve_load(dump.state_bytes(), dump.entry_bytes(), is_in_memory)?;
     new.copied = Some((dump, chain.configured_spec().genesis.timestamp));
     Ok(())
 }
