@@ -231,7 +231,8 @@ test_whole_sweeps() {
 # There are about 300 methods, and each run of the workflow sends other requests.
 test_largest_requests() {
     local -x PRALINE_LARGEST_ROUNDS=320 PRALINE_LARGEST_SEED=${GITHUB_RUN_NUMBER:-0}
-    count_rust_tests cargo test --locked --no-fail-fast --test cluster -- security::largest --test-threads 2
+    count_rust_tests cargo test --locked --no-fail-fast --test cluster -- security::largest --test-threads 2 &&
+        count_rust_tests cargo test --locked --no-fail-fast --test cluster -- security::largest --ignored --test-threads 1
 }
 
 test_fork_seeds() { PRALINE_FORK_SEEDS=2000 count_rust_tests cargo test --locked --workspace --lib -- completeness moving_keys; }

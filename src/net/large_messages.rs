@@ -38,8 +38,8 @@ struct Announced {
 }
 
 impl LargeMessages {
-    /// Follows the length of the longest unfinished message. A connection calls this for each frame,
-    /// including its pings.
+    /// Follows the length of the longest unfinished message. A connection calls this for each
+    /// frame, including its pings.
     pub(super) fn follow(&mut self, bytes: usize, executor: &dyn Executor) {
         let steps = bytes / STEP_BYTES;
         if steps <= std::mem::replace(&mut self.steps, steps) {

@@ -128,8 +128,8 @@ pub(crate) fn says(message: &str, phrases: &[&str]) -> bool {
 }
 
 impl From<Shortage> for Fault {
-    /// The call counts as refused, so a search continues with smaller pages, and the server does not
-    /// count as failing.
+    /// The call counts as refused, so a search continues with smaller pages, and the server does
+    /// not count as failing.
     fn from(shortage: Shortage) -> Self {
         let error = RpcFailure {
             code: LIMIT_EXCEEDED,

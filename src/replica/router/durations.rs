@@ -12,7 +12,8 @@ const LOAD_BYTES_PER_MS_LEAST: u64 = 500;
 /// The time that a slow machine needs for an almost empty block.
 const MINING_MS_PER_BLOCK: u64 = 10;
 
-/// Returns the execution time of a write that mines. A client that requests many blocks waits longer.
+/// Returns the execution time of a write that mines. A client that requests many blocks waits
+/// longer.
 pub(super) fn mining_ms(write: &Write) -> u64 {
     let execution = |gas: u64| (gas / GAS_PER_MS_LEAST).min(EXECUTION_MS_MAX);
     match write {

@@ -75,13 +75,16 @@ fn a_smaller_cluster_does_not_lower_the_copies_of_a_larger_one() {
 }
 
 #[test]
-fn a_load_needs_room_for_one_state_and_for_each_store_in_memory() {
-    let fits = |state_mib, is_in_memory| {
-        let reserved = budget::<400>(3).reserve_load(state_mib * MIB, 20 * MIB, is_in_memory);
+fn a_load_needs_room_for_one_state_for_lagging_followers_and_for_each_store_in_memory() {
+    let fits = |members, state_mib, is_in_memory| {
+        let budget = budget::<400>(members);
+        let reserved = budget.reserve_load(state_mib * MIB, 20 * MIB, is_in_memory);
         reserved.is_ok()
     };
-    assert!(fits(200, false) && !fits(201, false));
-    assert!(fits(80, true) && !fits(81, true));
+    assert!(fits(1, 200, false) && !fits(1, 201, false));
+    assert!(fits(1, 160, true) && !fits(1, 161, true));
+    assert!(fits(3, 134, false) && !fits(3, 135, false));
+    assert!(fits(3, 62, true) && !fits(3, 63, true));
 }
 
 #[test]

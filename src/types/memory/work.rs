@@ -26,6 +26,8 @@ const LOAD_PART_BYTES: usize = 4 << 20;
 const PART_COPIES: usize = 8;
 /// The same for what a member keeps of it without a disk, in its log and in its store.
 const STORED_COPIES: usize = 2;
+/// The memory of a state divided by this is about that of its trie's branches.
+const BRANCHES_DIVISOR: usize = 3;
 /// What an execution takes if it uses the gas of a usual block for logs or for memory.
 const TURN_BYTES: usize = 32 << 20;
 /// Below this much free memory, a buffer's spare room is written to, so that measurements see it.
@@ -196,8 +198,10 @@ impl Budget {
         }
 
         // Executing a part takes about as much as one more member would.
-        let passing_bytes = (members + 1) * PART_COPIES * entry_bytes.min(LOAD_PART_BYTES);
-        self.reserve_small_objects(User::Dumps, lasting_bytes + passing_bytes)
+        let part_bytes = (members + 1) * PART_COPIES * entry_bytes.min(LOAD_PART_BYTES);
+        // A follower that lags holds an older trie, and each part replaces most of its branches.
+        let lagging_bytes = (members - 1) * (state_bytes / BRANCHES_DIVISOR);
+        self.reserve_small_objects(User::Dumps, lasting_bytes + part_bytes + lagging_bytes)
     }
 
     /// Announces memory that the process cannot refuse. Returns it with whether it is free.

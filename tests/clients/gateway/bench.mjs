@@ -86,12 +86,12 @@ for (const role of ['leader', 'follower']) {
     { direct, gateway: cluster.url },
     5,
     async (url) => {
-      const { request } = webSocket(socketUrl(url))({});
-      await request({ method: 'eth_chainId' });
+      const socket = webSocket(socketUrl(url))({});
+      await socket.request({ method: 'eth_chainId' });
       const begun = performance.now();
       const fund = (_, index) => {
         const address = `0x${(0x1000 + index).toString(16).padStart(40, '0')}`;
-        return request({ method: 'anvil_setBalance', params: [address, '0x1'] });
+        return socket.request({ method: 'anvil_setBalance', params: [address, '0x1'] });
       };
       await Promise.all(Array.from({ length: 100 }, fund));
       return performance.now() - begun;

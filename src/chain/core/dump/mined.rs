@@ -18,7 +18,8 @@ use praline_types::parsed_json_bytes;
 use serde::{Deserialize, Deserializer, Serialize, de};
 use serde_json::value::RawValue;
 
-/// The memory of a receipt as a tree of JSON values, bytes. One with 80,000 logs takes a third of it.
+/// The memory of a receipt as a tree of JSON values, bytes. One with 80,000 logs takes a third of
+/// it.
 const RECEIPT_BYTES_MAX: usize = 256 << 20;
 
 /// An element of `transactions`.

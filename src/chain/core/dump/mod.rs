@@ -1,7 +1,7 @@
 //! Chains as JSON in anvil's format (`anvil_dumpState`, `--dump-state`).
 //!
-//! [`write()`] dumps a chain with its archive, and [`Dump::plan`] turns a dump into parts for [`load`].
-//! Callers handle files and compression.
+//! [`write()`] dumps a chain with its archive, and [`Dump::plan`] turns a dump into parts for
+//! [`load`]. Callers handle files and compression.
 //!
 //! The format is the serialization of `SerializableState` in anvil 1.7.1. Older forms of transactions and numbers are
 //! accepted, too. All nodes write the same bytes, because accounts, slots, facts and blocks are sorted. anvil ignores

@@ -124,14 +124,16 @@ impl Dump {
         chain.values().next_back().map(|(hash, _)| *hash)
     }
 
-    /// Returns the numbers and hashes of the blocks with transactions that a load brings to this chain.
+    /// Returns the numbers and hashes of the blocks with transactions that a load brings to this
+    /// chain.
     pub fn blocks_with_transactions(&self, chain: &Chain) -> Vec<(u64, B256)> {
         let blocks = self.blocks_for(chain).into_iter();
         let blocks = blocks.filter(|(_, (_, block))| block.transactions > 0);
         blocks.map(|(number, (hash, _))| (number, hash)).collect()
     }
 
-    /// Returns the number of the dump's head if this chain is a fork that takes only the dump's accounts.
+    /// Returns the number of the dump's head if this chain is a fork that takes only the dump's
+    /// accounts.
     pub fn height_without_blocks(&self, chain: &Chain) -> Option<u64> {
         let fork = chain.fork().filter(|_| self.fork().is_none())?;
         let blocks = self.canonical(Some(&fork.base));

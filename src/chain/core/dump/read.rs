@@ -88,7 +88,8 @@ pub(super) fn push<T>(list: &mut Vec<T>, item: T) -> Result<(), DumpError> {
     Ok(())
 }
 
-/// Refuses the forms in which dumps are copied from pages and repositories, for which JSON's errors say nothing.
+/// Refuses the forms in which dumps are copied from pages and repositories, for which JSON's errors
+/// say nothing.
 fn refuse_wrapping(start: &[u8]) -> Result<(), DumpError> {
     let problem = match start {
         [b'`', b'`', b'`', ..] | [b'~', b'~', b'~', ..] => {

@@ -90,7 +90,8 @@ fn config_with(lines: &[&str], dir: &Path) -> Option<Config> {
 fn seen_natively(config: &Config) -> (String, &[UpstreamUrl], &Options) {
     let settings = config.member_settings(1);
     let logged = config.declaration().mentioned;
-    let text = format!("{config:?} {settings:?} {logged:?}");
+    let shares_work = config.shares_work();
+    let text = format!("{config:?} {settings:?} {logged:?} {shares_work}");
     (text, &config.fork.urls, &config.fork.options)
 }
 

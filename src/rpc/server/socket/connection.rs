@@ -96,8 +96,8 @@ pub(crate) enum End {
 }
 
 impl End {
-    /// Returns the reason for which a [counted](crate::server::incoming::Counted) stream has refused
-    /// a message, if that is the error.
+    /// Returns the reason for which a [counted](crate::server::incoming::Counted) stream has
+    /// refused a message, if that is the error.
     pub(crate) fn of_refusal(error: &tungstenite::Error) -> Option<Self> {
         match error {
             tungstenite::Error::Io(error) => error.get_ref()?.downcast_ref().cloned(),

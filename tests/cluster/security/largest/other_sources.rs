@@ -30,6 +30,7 @@ async fn mine_logs(node: &mut Connection, logs: usize) {
 }
 
 #[tokio::test]
+#[ignore = "the step `largest-requests` runs it alone"]
 async fn three_members_load_a_dump_that_fills_most_of_their_memory_and_start_again() {
     if lacks_linux("a limit on memory") {
         return;
@@ -48,6 +49,7 @@ async fn three_members_load_a_dump_that_fills_most_of_their_memory_and_start_aga
 }
 
 #[tokio::test]
+#[ignore = "the step `largest-requests` runs it alone"]
 async fn a_dump_or_a_backup_that_does_not_fit_names_its_size() {
     if lacks_linux("a limit on memory") {
         return;
@@ -79,6 +81,7 @@ async fn a_dump_or_a_backup_that_does_not_fit_names_its_size() {
 }
 
 #[tokio::test]
+#[ignore = "the step `largest-requests` runs it alone"]
 async fn a_providers_large_responses_are_passed_on_or_refused() {
     if lacks_linux("a limit on memory") {
         return;
