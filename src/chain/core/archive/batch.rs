@@ -1,6 +1,9 @@
 //! Collects the changes of one write to a store.
 
-use super::store::{StoreError, Table};
+use super::{
+    packed::pack,
+    store::{StoreError, Table},
+};
 use std::sync::{Arc, OnceLock};
 
 /// The number of a key's bytes that one round of the sort compares.
@@ -119,7 +122,7 @@ impl Batch {
     /// Sets a key.
     #[allow(clippy::needless_pass_by_value)] // every caller has just encoded the value
     pub fn put(&mut self, table: Table, key: &[u8], value: Vec<u8>) {
-        Arc::make_mut(self.table(table)).push(key, Some(&value));
+        Arc::make_mut(self.table(table)).push(key, Some(&pack(table, &value)));
     }
 
     /// Removes a key if it exists.
@@ -146,7 +149,8 @@ impl Batch {
         &self.removals
     }
 
-    /// Returns the changes of one table in the order of the keys; `None` removes a key.
+    /// Returns the changes of one table in the order of the keys. The values are compressed as a
+    /// store keeps them, and `None` removes a key.
     pub fn changes(&self, table: Table) -> impl Iterator<Item = (&[u8], Option<&[u8]>)> {
         let table = &self.tables[table as usize];
         let order = table.order.get_or_init(|| table.order()).iter().copied();

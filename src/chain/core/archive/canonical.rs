@@ -10,6 +10,7 @@ use super::{
     attic::is_in_attic,
     encoding::{Changed, corrupt, decode_account, decode_block, encode_place},
     flush::{put_blobs, put_block},
+    packed::unpack,
     snapshot::{
         ArchiveSnapshot, Chunks, entries as entries_of_chunks, is_checkpoint, is_of_requests,
     },
@@ -148,10 +149,9 @@ fn indexed((table, key, value): Entry, places: &mut Places) -> Vec<Result<Entry,
     }
     let mut all = Vec::new();
     for table in Table::ALL {
-        let puts = batch.changes(table);
-        all.extend(
-            puts.filter_map(|(key, value)| Some(Ok((table, key.to_vec(), value?.to_vec())))),
-        );
+        all.extend(batch.changes(table).filter_map(|(key, value)| {
+            Some(unpack(table, value?).map(|value| (table, key.to_vec(), value.into_owned())))
+        }));
     }
     all
 }

@@ -34,9 +34,6 @@ pub(super) fn batch(
         remove_blocks(point, store, &mut batch)?;
         remove_changes(point, &mut batch);
     }
-    for block in layer.blocks.values() {
-        put_block(block, &mut batch);
-    }
     for hash in layer.transaction_hashes() {
         let older = places_left(hash, layer.revert, store)?;
         let places = encode_places(layer.places(hash).chain(older));
@@ -59,6 +56,9 @@ pub(super) fn batch(
     let stored = stored.filter(|_| !is_reset);
     batch.put(Table::Meta, meta::STATE_ROOT, state.root().to_vec());
     let encode = |batch: &mut Batch| {
+        for block in layer.blocks.values() {
+            put_block(block, batch);
+        }
         put_state(state, stored.clone(), batch);
         put_history(layer, batch);
     };

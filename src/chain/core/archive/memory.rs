@@ -93,7 +93,7 @@ impl Store for MemoryStore {
             let pages = &mut tables.0[table as usize];
             for (key, value) in batch.changes(table) {
                 match value {
-                    Some(value) => pages.insert(key, &pack(table, value)),
+                    Some(value) => pages.insert(key, value),
                     None => pages.remove(key),
                 }
             }

@@ -12,7 +12,7 @@ use super::{
     Archive,
     attic::is_attic_key,
     encoding::{corrupt, decode_u64, meta},
-    packed::{pack, unpack},
+    packed::unpack,
     rows::STEP_ROWS,
     snapshot,
     store::{
@@ -148,10 +148,7 @@ impl NestedStore {
         }
         for table in Table::ALL {
             for (key, value) in batch.changes(table) {
-                changes.insert(
-                    key_of(table, key),
-                    value.map(|value| pack(table, value).into()),
-                );
+                changes.insert(key_of(table, key), value.map(<[u8]>::to_vec));
             }
         }
         Ok(changes)

@@ -1,7 +1,7 @@
-//! Lets the archives of one process encode and sort equal changes of the state once.
+//! Lets the archives of one process encode, compress and sort equal rows once.
 //!
-//! *Invariant.* Rows are shared only between flushes that lead from one root to one root through the same versions. A
-//! member with another state has other roots, and so writes its own rows.
+//! *Invariant.* Rows are shared only between flushes that lead from one root to one root through
+//! the same versions and blocks. A member with another chain therefore writes its own rows.
 
 use super::{
     Archive,
@@ -14,19 +14,23 @@ use alloy::primitives::B256;
 use parking_lot::Mutex;
 use std::sync::{Arc, Weak};
 
-/// The tables whose rows follow from the states and their history alone.
-const TABLES: [Table; 5] = [
+/// The tables whose rows follow from the blocks, the states and their history alone.
+const TABLES: [Table; 8] = [
+    Table::Blocks,
+    Table::BlockNumbers,
+    Table::Blooms,
     Table::Accounts,
     Table::Slots,
     Table::AccountHistory,
     Table::SlotHistory,
     Table::Changes,
 ];
-/// The number of changed keys from which it pays to wait for another archive.
-const KEYS_MIN: usize = 1_000;
+/// The size of a layer from which it pays to wait for another archive.
+const LAYER_BYTES_MIN: usize = 256 << 10;
 
-/// The roots before and after a flush, and the versions between them.
-type Span = ([B256; 2], Vec<u64>);
+/// The roots before and after a flush, the versions between them, and the version and the hash of
+/// each block.
+type Span = ([B256; 2], Vec<u64>, Vec<(u64, B256)>);
 
 /// The rows of the newest flush. They are kept only while some archive is writing them.
 #[derive(Clone, Debug, Default)]
@@ -40,7 +44,7 @@ impl Archive {
 }
 
 impl SharedRows {
-    /// Fills the tables of the state with another archive's rows, or else by `encode`.
+    /// Fills those tables with another archive's rows, or else by `encode`.
     pub(super) fn fill(
         &self,
         batch: &mut Batch,
@@ -48,12 +52,14 @@ impl SharedRows {
         states: [&State; 2],
         encode: impl FnOnce(&mut Batch),
     ) {
-        if layer.revert.is_some() || layer.accounts.len() + layer.slots.len() < KEYS_MIN {
+        if layer.revert.is_some() || layer.bytes < LAYER_BYTES_MIN {
             return encode(batch);
         }
+        let blocks = layer.blocks.values();
         let span = (
             states.map(State::root),
             layer.changes.keys().copied().collect(),
+            blocks.map(|block| (block.version, block.hash)).collect(),
         );
         let mut newest = self.0.lock();
         let rows: Vec<_> = newest.1.iter().filter_map(Weak::upgrade).collect();
@@ -75,40 +81,45 @@ impl SharedRows {
 
 #[cfg(test)]
 mod tests {
+    #![allow(clippy::unwrap_used)]
+
     use super::*;
     use crate::{
+        history::History as _,
         spec::Hardfork,
         testing::{TestNode, spec},
     };
-    use alloy::primitives::{Address, U256};
 
     #[test]
-    fn only_a_flush_between_the_same_states_takes_the_rows() {
-        let (shared, mut layer) = (SharedRows::default(), Layer::default());
-        for slot in 0..KEYS_MIN {
-            layer
-                .slots
-                .entry((Address::ZERO, U256::from(slot)))
-                .or_default();
-        }
-        let (empty, node) = (State::default(), TestNode::new(spec(Hardfork::LATEST)));
+    fn only_a_flush_with_the_same_states_and_blocks_takes_the_rows() {
+        let node = TestNode::new(spec(Hardfork::LATEST));
+        let empty = State::default();
+        let mut plain = Layer::default();
+        plain.bytes = LAYER_BYTES_MIN;
+        let mut with_block = plain.clone();
+        with_block.add_block(&node.archive.block(0).unwrap().unwrap(), 0);
+
+        let shared = SharedRows::default();
         let batches = [
-            (1, node.chain.state()),
-            (2, node.chain.state()),
-            (3, &empty),
+            (1, &plain, node.chain.state()),
+            (2, &plain, node.chain.state()),
+            (3, &plain, &empty),
+            (4, &with_block, &empty),
+            (5, &with_block, &empty),
         ]
-        .map(|(own, state)| {
+        .map(|(own, layer, state)| {
             let mut batch = Batch::default();
-            shared.fill(&mut batch, &layer, [&empty, state], |batch| {
-                batch.put(Table::Slots, &[own], Vec::new());
+            shared.fill(&mut batch, layer, [&empty, state], |batch| {
+                batch.put(Table::Blocks, &[own], Vec::new());
             });
             batch
         });
+
         let keys: Vec<_> = batches
             .iter()
-            .flat_map(|batch| batch.changes(Table::Slots))
+            .flat_map(|batch| batch.changes(Table::Blocks))
             .map(|(key, _)| key[0])
             .collect();
-        assert_eq!(keys, [1, 1, 3]);
+        assert_eq!(keys, [1, 1, 3, 4, 4]);
     }
 }

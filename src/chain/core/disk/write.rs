@@ -38,14 +38,14 @@ pub(super) fn write_changes(
             let rest = iter::from_fn(|| changes.next_if(is_in_gap));
             for (key, value) in some.into_iter().chain(rest) {
                 if let Some(value) = value {
-                    gap.insert_before(&*key, &*pack(table, value))?;
+                    gap.insert_before(&*key, value)?;
                 }
             }
             gap.close()?;
         } else {
             for (key, value) in some {
                 match value {
-                    Some(value) => stored.insert(&*key, &*pack(table, value))?,
+                    Some(value) => stored.insert(&*key, value)?,
                     None => stored.remove(&*key)?,
                 };
             }
