@@ -63,7 +63,11 @@ impl Fetches {
         keys: &[FactKey],
     ) -> Option<watch::Receiver<Option<Fetched>>> {
         let mut open = self.0.lock();
-        open.retain(|fetch| fetch.result.strong_count() > 0);
+        // A task may still exist after its result. A client that joined it would get nothing new.
+        open.retain(|fetch| {
+            let result = fetch.result.upgrade();
+            result.is_some_and(|result| result.borrow().is_none())
+        });
         let has_all =
             |fetch: &&Fetch| fetch.fork == fork && keys.iter().all(|key| fetch.keys.contains(key));
         let fetch = open.iter().find(has_all)?;

@@ -442,7 +442,8 @@ async fn a_branch_traces_the_pruned_block_to_which_it_reverts() {
     let (program, node) = alone_with(&[], dir.path(), &["--keep-history=5"]).await;
     node.ask("anvil_mine", json!([300])).await;
     let hash = pay(&node, 1).await;
-    let oldest_hash = json!([{"data": "0x6101004303405f5260205ff3"}]);
+    // The result begins with a zero, because a creation fails if its code begins with 0xef.
+    let oldest_hash = json!([{"data": "0x61010043034060015260215ff3"}]);
     let wanted = node.ask("eth_call", oldest_hash.clone()).await;
     let id = node.ask("evm_snapshot", json!([])).await;
     node.ask("anvil_mine", json!([300])).await;

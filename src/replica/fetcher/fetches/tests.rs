@@ -57,3 +57,23 @@ async fn a_fetch_ends_with_its_last_client() {
     drop(second);
     response.cancellation().await;
 }
+
+#[tokio::test]
+async fn a_finished_fetch_is_not_joined_while_its_task_still_exists() {
+    let (fetches, environment) = (Fetches::default(), TestEnvironment::new(1));
+    let (response, received) = oneshot::channel();
+    let asked = (Some(fork(1)), &KEYS[..]);
+    let mut first = Box::pin(fetches.join(&environment, asked, || begin(received)));
+    assert!((&mut first).now_or_never().is_none());
+    let _held_by_task = fetches.0.lock()[0].result.upgrade().unwrap();
+    response.send(()).unwrap();
+    first.await.unwrap();
+
+    let mut has_begun = false;
+    let again = || {
+        has_begun = true;
+        ready(Ok(())).boxed()
+    };
+    fetches.join(&environment, asked, again).await.unwrap();
+    assert!(has_begun);
+}
