@@ -173,10 +173,14 @@ async fn upgrade_under_load(old: &[String]) {
 
 /// A successor that is too slow may refuse the handover, but a refusal must not cause an election.
 async fn hand_over_in_one_election(cluster: &Cluster, node: usize) {
+    // The successor may not have heard of the last election yet, so all members are asked.
     let term = async || {
-        cluster.nodes[node].ask("cluster_status", json!([])).await["term"]
-            .as_u64()
-            .unwrap()
+        let mut highest = 0;
+        for node in &cluster.nodes {
+            let status = node.ask("cluster_status", json!([])).await;
+            highest = highest.max(status["term"].as_u64().unwrap());
+        }
+        highest
     };
     let before = term().await;
     cluster.lead(node).await;
