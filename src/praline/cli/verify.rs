@@ -123,7 +123,8 @@ fn print_summary(
     let dumped = match found.blocks - found.state_roots {
         0 => String::new(),
         count => format!(
-            " (the other {count} blocks came from a dump or a fork, whose states are taken as they are, or have pruned states)"
+            " (the other {count} blocks have pruned states, or came from a dump or a fork, whose \
+             hashes, links and states are taken as they are)"
         ),
     };
     let text = if printer.format() == Format::Json {

@@ -83,7 +83,9 @@ pub enum BackupError {
     #[error("the backup is truncated; create or copy it again")]
     Truncated,
     /// The hash at the end does not match the content.
-    #[error("the backup was changed: its hash is {found}, but {written} is written at its end")]
+    #[error(
+        "the backup was changed or cut short: its hash is {found}, but {written} is written at its end"
+    )]
     Changed {
         /// The hash of the content.
         found: B256,

@@ -36,7 +36,11 @@ pub enum LoadError {
     #[error(transparent)]
     Dump(#[from] DumpError),
     /// The process lacks the memory for the loaded chain.
-    #[error("the dump's state needs about {} MiB, and {shortage}", state_bytes.div_ceil(1 << 20))]
+    #[error(
+        "the dump's state needs about {} MiB, and {shortage}. Raise the memory limit by twice \
+         what is missing, because chains may fill as little as half of it",
+        state_bytes.div_ceil(1 << 20)
+    )]
     TooLarge {
         /// The memory of the accounts and slots that the chain lacks.
         state_bytes: usize,

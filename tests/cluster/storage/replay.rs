@@ -188,7 +188,7 @@ async fn a_chain_from_a_dump_with_cheats_between_its_blocks_is_whole() {
     let all = cluster.dir().join(".praline").display().to_string();
     let whole = verify(cluster.dir(), &all).await;
     assert_eq!(whole.matches("is whole").count(), 3, "{whole}");
-    assert!(whole.contains("blocks came from a dump"), "{whole}");
+    assert!(whole.contains("or came from a dump"), "{whole}");
 }
 
 #[tokio::test]

@@ -92,6 +92,10 @@ pub(super) fn push<T>(list: &mut Vec<T>, item: T) -> Result<(), DumpError> {
 /// say nothing.
 fn refuse_wrapping(start: &[u8]) -> Result<(), DumpError> {
     let problem = match start {
+        [] => "it is empty",
+        [0xef, 0xbb, 0xbf, ..] | [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => {
+            "it begins with a byte order mark; save it as UTF-8 without one"
+        }
         [b'`', b'`', b'`', ..] | [b'~', b'~', b'~', ..] => {
             "it begins with a Markdown fence; remove that line, and the fence at the end"
         }

@@ -301,6 +301,7 @@ fn text_before_the_json_is_named() {
         ("\n  // state.json\n", "a comment"),
         ("/* made by anvil */", "a comment"),
         ("# state\n", "a comment"),
+        ("\u{feff}", "a byte order mark"),
         (
             "version https://git-lfs.github.com/spec/v1\n",
             "git lfs pull",

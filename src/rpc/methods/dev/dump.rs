@@ -176,8 +176,7 @@ impl From<LoadError> for RpcError {
         match error {
             LoadError::Dump(DumpError::Memory(_)) | LoadError::TooLarge { .. } => {
                 Self::limit_exceeded(format!(
-                    "{error}. The dump was not loaded, and nothing was changed; give the node more \
-                     memory"
+                    "the dump was not loaded, and nothing was changed: {error}"
                 ))
             }
             LoadError::Dump(DumpError::Rejected(rejection)) => rejection.into(),
