@@ -164,9 +164,12 @@ async fn load_with(
         add_facts(backend, record).await?;
     }
     let chain = backend.read().await.map_err(WriteError::from)?;
-    let _memory = reserve_memory(backend, dump)?;
+    // Planning is slow, so an oversized dump is refused first. It also needs memory of its own,
+    // which is free again when the load begins.
+    reserve_memory(backend, dump)?;
     let plan = block_in_place(|| dump.plan(Some(&chain), mode))?;
 
+    let _memory = reserve_memory(backend, dump)?;
     write_parts(backend, plan.parts(), is_start).await?;
     for traces in plan.traces() {
         let writing = async {

@@ -7,15 +7,19 @@ use super::{
     spool::{Place, Spool},
     stream::JsonStream,
 };
-use crate::{Chain, command::load::SLOTS_PER_CHANGE, state::StateRead as _};
+use crate::{
+    Chain,
+    command::load::SLOTS_PER_CHANGE,
+    state::{
+        StateRead as _,
+        size::{ACCOUNT_BYTES, SLOT_BYTES},
+    },
+};
 use alloy::primitives::{Address, Bytes, U256};
 use serde::{Deserialize, Serialize, de::IgnoredAny};
 use std::mem::take;
 
-/// The memory of an account and of a slot in a chain.
-const ACCOUNT_BYTES: usize = 200;
-const SLOT_BYTES: usize = 160;
-/// The size of either in the spool, and in a log entry.
+/// The size of an account or a slot in the spool, and in a log entry.
 const ENCODED_BYTES: usize = 66;
 /// The size from which accounts are written to the spool.
 const CHUNK_BYTES: usize = 256 << 10;

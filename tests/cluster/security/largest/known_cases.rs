@@ -41,7 +41,7 @@ async fn a_dump_that_does_not_fit_changes_nothing() {
 
     let load = body("anvil_loadState", &compressed(&slots_dump(1_300_000)));
     let message = refusal(running.port, &load).await.unwrap().unwrap();
-    for expected in ["needs about 199 MiB", "nothing was changed"] {
+    for expected in ["needs about 261 MiB", "nothing was changed"] {
         assert!(message.contains(expected), "{message}");
     }
     assert_eq!(fingerprint(&mut running.nodes[0]).await, before);

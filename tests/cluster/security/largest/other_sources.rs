@@ -65,7 +65,7 @@ async fn a_dump_or_a_backup_that_does_not_fit_names_its_size() {
     assert_refused(
         &ended,
         1,
-        &["`state.json` was not loaded", "needs about 229 MiB"],
+        &["`state.json` was not loaded", "needs about 301 MiB"],
     );
     assert!(fs::read(dir.join("state.json")).unwrap() == file);
 
