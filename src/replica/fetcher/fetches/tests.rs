@@ -60,7 +60,8 @@ async fn a_fetch_ends_with_its_last_client() {
 
 #[tokio::test]
 async fn a_finished_fetch_is_not_joined_while_its_task_still_exists() {
-    let (fetches, environment) = (Fetches::default(), TestEnvironment::new(1));
+    let fetches = Fetches::default();
+    let environment = TestEnvironment::new(1);
     let (response, received) = oneshot::channel();
     let asked = (Some(fork(1)), &KEYS[..]);
     let mut first = Box::pin(fetches.join(&environment, asked, || begin(received)));
