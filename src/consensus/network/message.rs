@@ -34,7 +34,7 @@ use std::{
 
 /// The version of this protocol, raised with each feature that all members must understand.
 /// `chain/core/command/protocol.rs` lists the releases.
-pub(crate) const PROTOCOL: u32 = 8;
+pub(crate) const PROTOCOL: u32 = 9;
 /// The oldest version with which a member may take part in a cluster.
 pub(crate) const OLDEST_PROTOCOL: u32 = 7;
 /// The timeout of a [`Probe`].

@@ -8,6 +8,7 @@
 //! | --- | --- |
 //! | 7 | 0.7.0 to 0.10.0, the oldest that a cluster admits |
 //! | 8 | 0.11.0 |
+//! | 9 | 0.12.0 |
 //!
 //! *Invariant.* A new rule, habit or step of a load does not compile before it has a protocol.
 

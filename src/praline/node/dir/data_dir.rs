@@ -47,8 +47,8 @@ use std::{
 };
 
 /// The format of a whole directory. It is raised before anything is written that an older version must not open.
-/// It is the protocol of the version that writes it, plus one: format 9 is that of 0.11.0.
-const IDENTITY_FORMAT: u32 = 9;
+/// It is the protocol of the version that writes it, plus one: format 10 is that of 0.12.0.
+const IDENTITY_FORMAT: u32 = 10;
 pub(super) const IDENTITY_FILE: &str = "cluster.json";
 /// The settings of the last start.
 pub(crate) const SETTINGS_FILE: &str = "settings.json";
