@@ -76,6 +76,7 @@ step windows                 weekly  alone            800 "$projects pip arm64 +
 step pauses                  weekly  alone            550 "$clients proxy +rust ~linux"     test_with_pauses
 step instructions            weekly  alone           3600 "+rust ~valgrind $projects"       env PRALINE= scripts/bench.sh --instructions
 step largest-requests        weekly  alone            900 'build +rust ~linux'              test_largest_requests
+step state-kills             weekly  alone            400 'build +rust'                     test_state_kills
 step sweeps                  weekly  alone            300 'build +rust'                     test_whole_sweeps
 
 step fork-seeds              weekly  shared           700 'build +rust'                     test_fork_seeds
@@ -234,6 +235,8 @@ test_largest_requests() {
     count_rust_tests cargo test --locked --no-fail-fast --test cluster -- security::largest --test-threads 2 &&
         count_rust_tests cargo test --locked --no-fail-fast --test cluster -- security::largest --ignored --test-threads 1
 }
+
+test_state_kills() { PRALINE_STATE_KILLS=200 rust_tests --test cluster -- no_kill_of_a_busy_node; }
 
 test_fork_seeds() { PRALINE_FORK_SEEDS=2000 count_rust_tests cargo test --locked --workspace --lib -- completeness moving_keys; }
 

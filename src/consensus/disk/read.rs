@@ -11,7 +11,7 @@ use super::{
     system::SystemDir,
 };
 use crate::Entry;
-use praline_types::LogIndex;
+use praline_types::{LogIndex, LogPosition};
 use std::{
     fs::{File, TryLockError},
     io,
@@ -24,7 +24,7 @@ pub struct LogReader {
     index: Index,
     purged: Option<LogIndex>,
     committed: Option<LogIndex>,
-    last: Option<LogIndex>,
+    last: Option<LogPosition>,
     /// A shared lock that keeps a node from starting in this directory; `None` if there is no lock file.
     _lock: Option<File>,
 }
@@ -62,7 +62,10 @@ impl LogReader {
             index: replayed.index,
             purged: index(state.purged),
             committed: index(state.committed),
-            last: index(replayed.last),
+            last: replayed.last.map(|id| LogPosition {
+                term: id.leader_id.term,
+                index: id.index,
+            }),
             _lock: lock,
         })
     }
@@ -79,6 +82,11 @@ impl LogReader {
 
     /// Returns the last entry.
     pub fn last(&self) -> Option<LogIndex> {
+        self.last.map(|last| last.index)
+    }
+
+    /// Returns that entry with its term, by which Raft compares logs.
+    pub fn last_position(&self) -> Option<LogPosition> {
         self.last
     }
 

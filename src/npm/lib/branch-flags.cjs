@@ -44,7 +44,7 @@ const portFlags = (flags) => (among(flags, PORT_FLAGS).length > 0 ? [] : ['--por
  * @type {(flags: string[]) => string[]}
  */
 const storageFlags = (flags) =>
-  among(flags, ['--data-dir', '--db', '--ephemeral']).length > 0 ? [] : ['--ephemeral'];
+  among(flags, ['--data-dir', '--db', '--ephemeral', '--state']).length > 0 ? [] : ['--ephemeral'];
 
 /**
  * Returns a warning for each flag that does not reach the branches.

@@ -6,11 +6,11 @@ use crate::{
     node::{
         Event, Instance, Members, Mnemonic, NodeError, Nodes,
         assemble::Member,
-        dir::data_dir::{DataRoot, TemporaryRoot},
+        dir::data_dir::DataRoot,
         dir::user_file::{append_to_stream, is_stream},
         reports,
         signals::{ANSWER_LIMIT, STOP_LIMIT, Signals},
-        start,
+        start, temporary_root,
     },
     telemetry::{Banner, DataPlace, Printer, account_keys, config_out},
 };
@@ -67,15 +67,18 @@ pub(crate) struct MemberRun {
 
 /// Runs all members until a signal arrives.
 pub(super) async fn run_cluster(mut run: ClusterRun, printer: &Printer) -> Result<(), NodeError> {
+    // A recovery is safe to interrupt, so signals still end the process at once.
+    let root = match run.storage {
+        StorageMode::Memory => DataRoot::Memory,
+        StorageMode::Folder(path) => DataRoot::Kept(path),
+        StorageMode::Temporary => temporary_root(&run.config.files, printer).await?,
+    };
     let mut signals = Signals::catch(run.exit_with_stdin)?;
-    let (root, place) = match run.storage {
-        StorageMode::Memory => (DataRoot::Memory, DataPlace::Memory),
-        StorageMode::Folder(path) => (DataRoot::Kept(path.clone()), DataPlace::Kept(path)),
-        StorageMode::Temporary => {
-            let root = TemporaryRoot::create()?;
-            let place = DataPlace::Temporary(root.path().to_owned());
-            (DataRoot::Temporary(root), place)
-        }
+    let place = match &root {
+        DataRoot::Memory => DataPlace::Memory,
+        DataRoot::Kept(path) => DataPlace::Kept(path.clone()),
+        DataRoot::Temporary(root) => DataPlace::Temporary(root.path().to_owned()),
+        DataRoot::BesideState(dir) => DataPlace::BesideState(dir.path().to_owned()),
     };
     let members = Members::All {
         root,
@@ -156,8 +159,8 @@ async fn start_or_exit(
     tokio::select! {
         started = &mut starting => started,
         () = signals.next() => {
-            if let Some(DataPlace::Temporary(root)) = place {
-                // The next start removes any leftovers.
+            if let Some(DataPlace::Temporary(root) | DataPlace::BesideState(root)) = place {
+                // No client has been served. The next start removes any leftovers.
                 let _ = fs::remove_dir_all(root);
             }
             printer.flush(FLUSH_LIMIT);

@@ -62,6 +62,8 @@ pub(crate) struct FilesConfig {
     pub(crate) state_interval_seconds: Option<NonZeroU64>,
     /// Whether dumps have the state after every block.
     pub(crate) preserve_historical_states: bool,
+    /// Whether a fork's dump is loaded as a plain chain.
+    pub(crate) drop_fork: bool,
     /// The facts of a fork. The file is loaded if it exists, and written at the end.
     pub(crate) fork_facts: Option<PathBuf>,
     /// RLP blocks that are imported at the start.

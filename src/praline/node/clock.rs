@@ -30,6 +30,24 @@ pub(crate) fn now_seconds() -> u64 {
     now_ms() / 1000
 }
 
+/// Runs work on this thread, and returns the CPU time that it took. Unlike the elapsed time, that
+/// does not grow while the process is suspended.
+#[cfg(unix)]
+pub(crate) fn timed<T>(work: impl FnOnce() -> T) -> (T, Duration) {
+    use rustix::time::{ClockId, clock_gettime};
+    let began = clock_gettime(ClockId::ThreadCPUTime);
+    let result = work();
+    let spent = clock_gettime(ClockId::ThreadCPUTime) - began;
+    (result, Duration::try_from(spent).unwrap_or_default())
+}
+
+/// Runs work, and returns the elapsed time in place of its CPU time.
+#[cfg(not(unix))]
+pub(crate) fn timed<T>(work: impl FnOnce() -> T) -> (T, Duration) {
+    let began = Instant::now();
+    (work(), began.elapsed())
+}
+
 /// Returns random bytes of the system.
 pub(crate) fn random_bytes<const N: usize>() -> Result<[u8; N], NodeError> {
     let mut bytes = [0; N];

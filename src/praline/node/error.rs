@@ -216,9 +216,13 @@ pub(crate) enum NodeError {
     /// A fork's dump would show zeros for the values that it lacks.
     #[error(
         "the dump is of a fork of block {0}, and holds only the values that this fork has read. \
-         Add `--fork-url` to read the others, or `--fork-offline` to open it at that block alone"
+         Add `--fork-url` to read the others, `--fork-offline` to open it at that block alone, or \
+         `--drop-fork` to continue it as a plain chain, in which the others are zero"
     )]
     DumpNeedsProvider(u64),
+    /// `--drop-fork` can have no effect, for this reason.
+    #[error("`--drop-fork` makes a plain chain of a fork's dump, but {0}")]
+    DropFork(&'static str),
     /// The config describes a stored named chain differently.
     #[error(
         "the chain `{name}` was made with {what} {made}, and {config} asks for {asked}. To \
@@ -237,11 +241,11 @@ pub(crate) enum NodeError {
         /// The config's value.
         asked: String,
     },
-    /// The next start would lack something that the user expects `--state` to keep.
+    /// The next start would lack something that the user expects the state file to keep.
     #[error(
-        "the file of `--state` cannot keep {lost}, but a data directory can. Replace `--state` \
-         with `--data-dir DIR`{}",
-        moving_from(path)
+        "the dump `{}` cannot keep {lost}, but a data directory can. Use `--data-dir DIR` \
+         instead{}",
+        path.display(), moving_from(path)
     )]
     LostByState {
         /// The file.

@@ -12,7 +12,7 @@ pub(crate) use facts_file::fuzz as fuzz_facts_file;
 
 use super::{
     NodeError,
-    dir::{new_file::NewFile, user_file::is_stream},
+    dir::{kept, new_file::NewFile, user_file::is_stream},
     retry::until_available,
 };
 use crate::{
@@ -73,6 +73,12 @@ pub(super) fn digest_of_flags(config: &Config) -> B256 {
         "{:?}",
         config.asks_for_fork().then_some(&config.fork.target)
     ))
+}
+
+/// Returns [`praline_chain::dump::Options::fork_provider`] for the first URL.
+pub(super) fn digest_of_provider(config: &Config) -> Option<u16> {
+    let digest = keccak256(config.fork.urls.first()?.with_secrets());
+    Some(u16::from_be_bytes([digest[0], digest[1]]))
 }
 
 /// Decides what a new chain forks. With the flags of the run that wrote the dump, the dumped chain continues, even if
@@ -344,10 +350,7 @@ pub(super) fn read(config: &Config) -> Result<Option<FactsFile>, NodeError> {
         };
     }
     let file = FactsFile::read(path).map_err(|reason| bad_file(config, reason))?;
-    let number = match &file {
-        FactsFile::Record(record) => record.base.header.number,
-        FactsFile::Anvil(cache) => cache.block().0,
-    };
+    let number = file.block_number();
     let wanted = config.fork.target.block.as_deref();
     match wanted.and_then(|wanted| wanted.parse::<u64>().ok()) {
         Some(wanted) if wanted != number => Err(bad_file(
@@ -399,7 +402,7 @@ pub(super) fn put_record(
     }
     let target = new.target.clone();
     let kept = new.finish(|new| {
-        let kept = is_needed.then(|| new.keep_old()).transpose()?;
+        let kept = is_needed.then(|| kept::keep(&target)).transpose()?;
         new.put()?;
         Ok(kept)
     })?;

@@ -42,7 +42,7 @@ pub(crate) use dir::{
     generated::{generated, generated_count},
     instance::{INSTANCE_VARIABLE, Instance},
 };
-pub(crate) use dump::{DumpFileError, DumpFiles};
+pub(crate) use dump::{DumpFileError, DumpFiles, temporary_root};
 pub(crate) use error::NodeError;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) use forking::fuzz_facts_file;

@@ -235,7 +235,7 @@ pub(crate) struct Nodes {
     early: HashMap<String, (Done, tokio::time::Instant)>,
     /// Resolve at those deadlines, even if the request has been served by then.
     early_limits: FuturesUnordered<tokio::time::Sleep>,
-    /// The task that dumps the chain of the first member.
+    /// The task that dumps the changes of the running members.
     dumping: Option<JoinHandle<()>>,
     pub(crate) following: Following,
     /// The task that prints the chain, until it starts. Clients can write before the banner.
@@ -260,7 +260,7 @@ impl Nodes {
         continues: bool,
     ) -> Result<Self, NodeError> {
         if let Some(member) = members.first() {
-            dumps.begin_with(member.backend());
+            dumps.begin_with(member.backend(), &shared.printer).await?;
         }
         let (sender, receiver) = mpsc::channel(WAITING_MAX);
         let (following, printing) = Following::new();
@@ -347,7 +347,7 @@ impl Nodes {
             // A task of its own would wake another thread for each write.
             first.write_tasks.spawn(printing);
         }
-        self.dump_from_first();
+        self.dump_changes();
     }
 
     fn stop_dumping(&mut self) {
@@ -356,16 +356,15 @@ impl Nodes {
         }
     }
 
-    fn dump_from_first(&mut self) {
+    /// Starts the task for dumps anew, because it must not keep a killed member's files open.
+    fn dump_changes(&mut self) {
         self.stop_dumping();
-        let Some(member) = self.members.first() else {
-            return;
-        };
         let printer = self.shared.printer.clone();
-        let (dumps, backend) = (self.dumps.clone(), member.backend().clone());
-        let events = member.events();
+        let dumps = self.dumps.clone();
+        let backends: Vec<_> = self.members.iter().map(Member::backend).cloned().collect();
+        let events = self.members.iter().map(Member::events).collect();
         self.dumping = Some(tokio::spawn(async move {
-            dumps.dump_changes(&backend, events, &printer).await;
+            dumps.dump_changes(&backends, events, &printer).await;
         }));
     }
 
@@ -389,9 +388,7 @@ impl Nodes {
             .position(|member| member.name() == name)?;
         let member = self.members.remove(index);
         self.following.remove(name);
-        if index == 0 {
-            self.dump_from_first();
-        }
+        self.dump_changes();
         Some(member)
     }
 
@@ -427,9 +424,7 @@ impl Nodes {
                     let is_running = result.is_ok();
                     if is_running {
                         self.shared.printer.text(format!("{name} runs again"));
-                        if self.members.len() == 1 {
-                            self.dump_from_first();
-                        }
+                        self.dump_changes();
                     } else {
                         self.killed.insert(name, tokio::spawn(async { None }));
                     }

@@ -372,3 +372,12 @@ fn an_interrupted_removal_of_a_backup_is_completed() {
         }
     }
 }
+
+/// A suspended process must not delay its next dump.
+#[cfg(unix)]
+#[test]
+fn waiting_does_not_count_as_work() {
+    let pause = std::time::Duration::from_millis(100);
+    let ((), cpu_time) = super::clock::timed(|| std::thread::sleep(pause));
+    assert!(cpu_time < pause / 2, "{cpu_time:?}");
+}

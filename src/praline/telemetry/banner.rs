@@ -25,6 +25,8 @@ pub(crate) enum DataPlace {
     Memory,
     /// In a directory that is removed at exit.
     Temporary(PathBuf),
+    /// In the directory beside the file of `--state`.
+    BesideState(PathBuf),
     /// In a permanent directory.
     Kept(PathBuf),
 }
@@ -34,7 +36,7 @@ impl DataPlace {
     pub(crate) fn is_removed(&self) -> bool {
         match self {
             Self::Memory => false,
-            Self::Temporary(path) | Self::Kept(path) => !path.exists(),
+            Self::Temporary(path) | Self::BesideState(path) | Self::Kept(path) => !path.exists(),
         }
     }
 }
@@ -407,6 +409,10 @@ impl Banner<'_> {
             DataPlace::Memory => "in memory".to_owned(),
             DataPlace::Temporary(path) => format!(
                 "{} (removed at exit; `--data-dir DIR` keeps the chain)",
+                path.display()
+            ),
+            DataPlace::BesideState(path) => format!(
+                "{} (removed at exit, once the state file has the chain)",
                 path.display()
             ),
             DataPlace::Kept(path) => {

@@ -26,7 +26,7 @@ DEFAULTS = {"nodes": 1, "port": 0, "ipc": True, "quiet": True, "ephemeral": True
 DEFAULTS |= {"balance": 1_000_000, "gas_limit": 30_029_122}
 # These defaults give way to other keywords. `--balance` beside `--account` would add the mnemonic's accounts.
 UNLESS = {
-    "ephemeral": ("data_dir", "db"),
+    "ephemeral": ("data_dir", "db", "state"),
     "balance": ("account", "config", "like"),
     "gas_limit": ("config", "like", "hardfork", "genesis", "init", "fork_url"),
 }

@@ -286,10 +286,7 @@ async fn copy(
     let work = move || {
         let stopwatch = Deadline::new(host, &limits, Some(limits.run), cancel);
         let mut json = Limited::new(User::Dumps, limit.value);
-        let options = dump::Options {
-            historical_states: false,
-            fork_flags: None,
-        };
+        let options = dump::Options::default();
         match dump::write_traced(&view, options, &stopwatch, &mut json) {
             Ok(()) => Ok(Dump::read(&mut &json.bytes[..], scratch).map_err(LoadError::from)?),
             Err(DumpError::Write(error)) if error.kind() == ErrorKind::OutOfMemory => {

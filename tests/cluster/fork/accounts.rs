@@ -200,7 +200,11 @@ async fn the_dump_of_a_plain_chain_brings_its_accounts_to_a_fork() {
     }
     assert_eq!(accounts(&mut bare.nodes[0]).await, before);
 
-    let flags = [&url[..], &["--data-dir=data", "--state=chain.json"]].concat();
+    let flags = [
+        &url[..],
+        &["--data-dir=data", "--state=chain.json", "--like=anvil"],
+    ]
+    .concat();
     let mut fork = Running::start(dir.path(), 3, &flags).await;
     for node in &mut fork.nodes {
         assert_eq!(accounts(node).await, wanted);
@@ -234,6 +238,7 @@ async fn a_fork_mines_up_to_the_height_of_a_longer_plain_dump() {
     let flags = [
         "--ephemeral",
         "--state=chain.json",
+        "--like=anvil",
         "--fork-url",
         &network.url,
     ];

@@ -3,7 +3,7 @@
 use crate::harness::{
     Running,
     network::{Network, STORE, stored, word},
-    refused_start,
+    refused_start, run,
 };
 use serde_json::json;
 use std::{fs, path::Path};
@@ -167,4 +167,83 @@ async fn the_switch_for_chain_ids_stops_a_start_that_has_a_named_fork_without_it
     let expected = "`net` was made with chain id 31337777, and this command asks for 777";
     assert!(message.contains(expected), "{message}");
     use_chain(dir.path(), &first).await;
+}
+
+/// Stores a backup of a chain with these flags and one block as `chain.backup`.
+async fn back_up(dir: &Path, flags: &[&str]) {
+    let mut node = Running::start(dir, 1, flags).await;
+    node.ask("evm_mine", json!([])).await;
+    let url = format!("--url=http://127.0.0.1:{}", node.port);
+    let _ = fs::remove_file(dir.join("chain.backup"));
+    let made = run(dir, ["backup", "chain.backup", &url]).await;
+    assert!(made.status.success(), "{}", made.stderr);
+    node.stop().await;
+}
+
+#[tokio::test]
+async fn a_restored_chain_refuses_flags_for_another_fork() {
+    let dir = tempfile::tempdir().unwrap();
+    let network = Network::start(dir.path(), &[]).await;
+    let url = format!("--fork-url={}", network.url);
+    let restore = [DATA, "--restore=chain.backup"];
+    for (first, other, reason) in [
+        (&[][..], &[&*url][..], "was made with no fork"),
+        (
+            &[&url, "--fork-block-number=2"],
+            &[&url, "--fork-block-number=4"],
+            "the fork block 2",
+        ),
+    ] {
+        back_up(dir.path(), first).await;
+        for place in [&restore[..], &[DATA]] {
+            let message = refused_start(dir.path(), &[place, other].concat()).await;
+            assert!(message.contains(reason), "{message}");
+        }
+        use_chain(dir.path(), &[&[DATA], first].concat()).await;
+        fs::remove_dir_all(dir.path().join("data")).unwrap();
+    }
+}
+
+#[tokio::test]
+async fn a_start_may_name_the_chain_id_in_force() {
+    let dir = tempfile::tempdir().unwrap();
+    let network = Network::start(dir.path(), &[]).await;
+    let url = format!("--fork-url={}", network.url);
+    back_up(dir.path(), &[DATA, &url, "--fork-keep-chain-id"]).await;
+    for place in [
+        &[DATA][..],
+        &["--data-dir=restored", "--restore=chain.backup"],
+    ] {
+        let message = refused_start(dir.path(), &[place, &[&url, "--chain-id=5"]].concat()).await;
+        assert!(message.contains("was made with chain id 777"), "{message}");
+        let flags = [place, &[&url, "--chain-id=777"]].concat();
+        for _ in 0..2 {
+            let mut node = Running::start(dir.path(), 1, &flags).await;
+            assert_eq!(node.ask("eth_chainId", json!([])).await, "0x309");
+            node.stop().await;
+        }
+    }
+}
+
+#[tokio::test]
+async fn another_hardfork_for_a_named_chain_stops_the_start() {
+    let dir = tempfile::tempdir().unwrap();
+    let flags = [DATA, "--config=chains.toml", "--hardfork=prague"];
+    let configure = |keys: &str| {
+        fs::write(
+            dir.path().join("chains.toml"),
+            format!("[chains.a]\n{keys}"),
+        )
+        .unwrap();
+    };
+    for keys in ["", "chain.hardfork = 'prague'"] {
+        configure(keys);
+        use_chain(dir.path(), &flags).await;
+    }
+    configure("chain.hardfork = 'cancun'");
+    let message = refused_start(dir.path(), &flags).await;
+    assert!(
+        message.contains("`a` was made with the hardfork prague"),
+        "{message}"
+    );
 }

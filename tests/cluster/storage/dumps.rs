@@ -162,8 +162,10 @@ async fn the_state_file_carries_the_chain_over_a_restart() {
     let (program, chain) = praline(&dir, &flags).await;
     assert_mines(&chain).await;
     program.kill().await;
-    // A killed node writes no dump, and damages none.
-    assert!(fs::read(dir.path().join("chain.json")).unwrap() == first);
+    // The kill may have interrupted a dump, which leaves the file whole.
+    let (_program, chain) = praline(&dir, &flags).await;
+    let last = chain.ask("eth_blockNumber", json!([])).await;
+    assert!(last == "0x8" || last == "0x9", "{last}");
 }
 
 /// A stopping node still completes running calls.

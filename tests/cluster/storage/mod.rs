@@ -13,6 +13,8 @@ mod restores;
 mod reverts;
 mod snapshots;
 mod starts;
+mod state_copies;
 mod state_file;
+mod state_kills;
 mod syncs;
 mod transfer;

@@ -8,9 +8,9 @@ use crate::harness::{
 use serde_json::{Value, json};
 use std::{fs, path::Path};
 
-const STATE: &str = "--state=state.json";
+pub(super) const STATE: &str = "--state=state.json";
 
-fn dumped_balance(dir: &Path) -> Value {
+pub(super) fn dumped_balance(dir: &Path) -> Value {
     let text = fs::read(dir.join("state.json")).unwrap_or_default();
     let mut dump: Value = serde_json::from_slice(&text).unwrap_or_default();
     dump["accounts"][FUNDED]["balance"].take()
@@ -95,17 +95,24 @@ async fn a_new_chain_has_the_rules_of_its_dump_unless_flags_name_others() {
 #[tokio::test]
 async fn what_a_dump_cannot_hold_needs_a_data_directory() {
     let dir = tempfile::tempdir().unwrap();
-    let mut node = Running::start(dir.path(), 1, &[STATE]).await;
-    let error = node.nodes[0]
-        .call("chain_create", json!([{"name": "a"}]))
-        .await
-        .unwrap_err();
-    assert!(error.to_string().contains("`--data-dir DIR`"), "{error}");
-    node.stop().await;
+    let both = ["--load-state=state.json", "--dump-state=state.json"];
+    for flags in [&[STATE][..], &both] {
+        let mut node = Running::start(dir.path(), 1, flags).await;
+        for (method, params) in [
+            ("chain_create", json!([{"name": "a"}])),
+            ("baseline_save", json!([])),
+        ] {
+            let error = node.nodes[0].call(method, params).await.unwrap_err();
+            assert!(error.to_string().contains("`--data-dir DIR`"), "{error}");
+        }
+        node.stop().await;
+    }
 
     for flag in ["--chains=5", "--mnemonic-random"] {
-        let message = refused_start(dir.path(), &[STATE, flag]).await;
-        assert!(message.contains("`--load-state state.json`"), "{message}");
+        for flags in [&[STATE][..], &both] {
+            let message = refused_start(dir.path(), &[flags, &[flag]].concat()).await;
+            assert!(message.contains("`--load-state state.json`"), "{message}");
+        }
         let node = Running::start(
             dir.path(),
             1,

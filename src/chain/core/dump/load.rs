@@ -76,7 +76,7 @@ impl Chain {
             if number < self.spec.genesis.number || last == u64::MAX {
                 let remedy = match self.fork {
                     Some(_) => {
-                        "; fork the block from which the dumped chain forks, or load it without a fork"
+                        "; fork the block from which the dumped chain forks, or start a plain chain with `--drop-fork`"
                     }
                     None => "",
                 };

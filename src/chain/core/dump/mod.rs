@@ -21,6 +21,7 @@
 //! | `praline.rules` | the values of the flags that decide the results of transactions |
 //! | `gas_by_kind` of a transaction, `error` and `precompile` of a call | what `callTracer` shows beyond anvil's traces |
 //! | `praline.fork_flags` | a digest of the fork flags of the run that wrote the file |
+//! | `praline.fork_provider` | 16 bits of a digest of that run's fork URL |
 //!
 //! *Limits of the format.* Traces have calls, but no instructions. An impersonated account's transaction has the hash
 //! of its bytes here (EIP-2718), while anvil derives another one. After a load, both hashes identify the transaction.
@@ -70,7 +71,7 @@ use std::io;
 pub use facts::{FACTS_FORMAT, FactsFile};
 pub use plan::{LoadMode, Plan};
 pub use spool::{SCRATCH_MEMORY_BYTES, Scratch};
-pub use warnings::DumpedRules;
+pub use warnings::{DumpedRules, omissions};
 pub use write::{Options, write, write_buffered, write_with};
 
 /// The number of the format that this version writes.
@@ -140,6 +141,8 @@ struct Extension {
     fork: Option<ForkRecord>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     fork_flags: Option<B256>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    fork_provider: Option<u16>,
     #[serde(default)]
     rules: warnings::Rules,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -180,6 +183,26 @@ impl Dump {
         self.praline.as_ref()?.fork.as_ref()
     }
 
+    /// Makes a fork's dump that of a plain chain, in which the values that it lacks are zero.
+    pub fn drop_fork(&mut self) {
+        if let Some(extension) = &mut self.praline {
+            extension.fork = None;
+            extension.fork_flags = None;
+        }
+    }
+
+    /// Removes the recorded rules, which anvil ignores, so that the chain keeps its own.
+    pub fn drop_rules(&mut self) {
+        if let Some(extension) = &mut self.praline {
+            extension.rules.clear();
+        }
+    }
+
+    /// Returns whether the dump has Praline's record, which says whether its chain is a fork.
+    pub fn is_from_praline(&self) -> bool {
+        self.praline.is_some()
+    }
+
     /// Returns whether the dump shows that its chain is no fork: by Praline's record, or else by a genesis block.
     pub fn is_standalone(&self) -> bool {
         let is_genesis = |first: Header| first.parent_hash.is_zero();
@@ -216,6 +239,11 @@ impl Dump {
     /// Returns [`Options::fork_flags`] of the run that wrote the dump.
     pub fn fork_flags(&self) -> Option<B256> {
         self.praline.as_ref()?.fork_flags
+    }
+
+    /// Returns [`Options::fork_provider`] of that run.
+    pub fn fork_provider(&self) -> Option<u16> {
+        self.praline.as_ref()?.fork_provider
     }
 
     /// Returns the first kept block of the dumped chain, if earlier ones were pruned.

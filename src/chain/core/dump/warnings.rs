@@ -1,6 +1,7 @@
-//! Finds what a user must know about a load: other rules, blocks that are left out, and missing traces.
+//! Finds what a user must know about a dump or a load: what is left out, other rules, and missing
+//! traces.
 
-use super::{Dump, blocks::Canonical};
+use super::{Dump, Options, blocks::Canonical};
 use crate::{
     Chain,
     block::EmptyRange,
@@ -31,6 +32,33 @@ pub(super) fn rules(chain: &Chain, header: &Header) -> Rules {
         ("code-size-limit", code_size),
     ];
     named.map(|(flag, value)| (flag.to_owned(), value)).into()
+}
+
+/// Returns a warning that names what a chain has and its dump lacks.
+pub fn omissions(chain: &Chain) -> Option<String> {
+    let parts = [
+        (
+            chain.catalogue().iter().next().is_some(),
+            "the named chains",
+        ),
+        (chain.baseline().is_some(), "the baseline"),
+        (
+            chain.appendix().random_accounts.is_some(),
+            "the random mnemonic",
+        ),
+        (chain.tokens().iter().next().is_some(), "the access tokens"),
+        (!chain.pool().is_empty(), "the pending transactions"),
+    ];
+    let names: Vec<&str> = parts
+        .into_iter()
+        .filter_map(|(is_present, name)| is_present.then_some(name))
+        .collect();
+    (!names.is_empty()).then(|| {
+        format!(
+            "the dump leaves out {}; a data directory or a backup keeps everything",
+            names.join(" and ")
+        )
+    })
 }
 
 /// The rules that a dump records. One of anvil records none.
@@ -71,6 +99,21 @@ impl Dump {
             self.missing_traces(&blocks),
         ];
         warnings.into_iter().flatten().collect()
+    }
+
+    /// Says what this dump has that the next dump of the chain that loaded it would lack.
+    pub fn loss_by_rewriting(&self, chain: &Chain, options: Options) -> Option<&'static str> {
+        if self.height_without_blocks(chain).is_some() {
+            Some("a fork cannot take its blocks")
+        } else if !self.historical_states.is_empty() && !options.historical_states {
+            Some("its historical states are only written with `--preserve-historical-states`")
+        } else if self.unconnected_blocks(&self.blocks_for(chain)).is_some() {
+            Some("some of its transactions were not loaded")
+        } else if !self.is_from_praline() && !self.blocks.is_empty() {
+            Some("it is anvil's, and Praline's dumps lack some details of its traces")
+        } else {
+            None
+        }
     }
 
     fn other_rules(&self, chain: &Chain, blocks: &Canonical<'_>) -> Option<String> {

@@ -20,6 +20,7 @@ use crate::{
     state::{AccountInfo, State, StateRead as _},
 };
 use alloy::primitives::{Address, B256, KECCAK256_EMPTY, hex};
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::{
     collections::VecDeque,
@@ -33,13 +34,17 @@ const HASHES: usize = 256;
 const BUFFER_BYTES: usize = 64 << 10;
 
 /// The content of a dump beside the chain.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct Options {
     /// Whether the state after each older block is included.
     pub historical_states: bool,
     /// A digest of the fork flags of this run. A start with the same flags continues the dumped chain, also if
     /// `anvil_reset` has made it another fork, or none.
     pub fork_flags: Option<B256>,
+    /// A digest of this run's fork URL, with which a later start need not ask for the provider's
+    /// network. It is too short to confirm a guess of the URL's secret.
+    pub fork_provider: Option<u16>,
 }
 
 /// Writes the chain with its blocks from `archive`. With `historical_states`, the state after each older block is
@@ -53,7 +58,7 @@ pub fn write(
 ) -> Result<(), DumpError> {
     let options = Options {
         historical_states,
-        fork_flags: None,
+        ..Options::default()
     };
     write_with(chain, archive, options, cancel, out)
 }
@@ -153,6 +158,7 @@ fn write_all(
         marks: listing.marks,
         fork: fork_record(chain),
         fork_flags: options.fork_flags,
+        fork_provider: options.fork_provider,
         clock_offset: chain.offset_if_set_back(),
         rules: rules(chain, &head.header),
         first_block: Some(horizon.first_block())

@@ -191,6 +191,7 @@ const GROUPS: &[(&str, Of, &[Row])] = &[
         ("files.dump_state", "--dump-state <FILE>", "Write a dump on exit, in anvil's format"),
         ("files.state_interval_seconds", "-s --state-interval <SECONDS>", "Write the dump at this interval if the chain has changed"),
         ("files.preserve_historical_states", "--preserve-historical-states", "Include the state after every block in dumps"),
+        ("files.drop_fork", "--drop-fork", "Load a fork's dump as a plain chain, in which the values that the fork never read are zero"),
     ]),
     ("Display", Of::All, &[
         ("display.quiet", "-q --quiet --silent", "Print nothing"),

@@ -52,6 +52,8 @@ const IDENTITY_FORMAT: u32 = 10;
 pub(super) const IDENTITY_FILE: &str = "cluster.json";
 /// The settings of the last start.
 pub(crate) const SETTINGS_FILE: &str = "settings.json";
+/// The record of the last dumps, for later starts and other members.
+pub(crate) const LAST_DUMP_FILE: &str = "last-dump.json";
 /// The file whose lock a working process holds.
 pub(crate) const LOCK_FILE: &str = "lock";
 /// The initial chain spec as JSON.
@@ -332,6 +334,7 @@ impl NodeDir {
         for name in [
             chain,
             FIRST_START_FILE,
+            LAST_DUMP_FILE,
             MNEMONIC_FILE,
             PROTOCOLS_FILE,
             SETTINGS_FILE,

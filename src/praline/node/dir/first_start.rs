@@ -21,7 +21,7 @@ pub(crate) enum Property {
     ChainId,
 }
 
-/// A directory lacks this record if an earlier version or a restore has made it.
+/// A directory lacks this record if an earlier version has made it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct FirstStart {

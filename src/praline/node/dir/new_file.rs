@@ -79,19 +79,6 @@ impl NewFile {
         })
     }
 
-    /// Keeps the old file under a second name, before it is replaced. Returns that name.
-    pub(crate) fn keep_old(&self) -> io::Result<PathBuf> {
-        let file = linked_file(&self.target);
-        if self.may_be_renamed {
-            return keep(&file);
-        }
-        // The old file will be overwritten, so a link to it would keep nothing.
-        let kept = self.path.with_added_extension("kept");
-        let copied = TempFile::create(self.path.with_added_extension(UNFINISHED), Access::Private)?;
-        io::copy(&mut File::open(file)?, &mut copied.file())?;
-        copied.persist(&kept).map(|()| kept)
-    }
-
     /// Moves the file to its final path. A stream already has the content.
     pub(crate) fn put(&self) -> io::Result<()> {
         let file = linked_file(&self.target);
@@ -109,7 +96,7 @@ impl NewFile {
         renamed.or_else(|error| match error.kind() {
             // A file that is a mount point (`docker run -v FILE:FILE`) can only be overwritten.
             io::ErrorKind::ResourceBusy => copy(&self.path, &self.target),
-            // Never overwrite otherwise: the old file may be a hard link to a kept copy.
+            // Never overwrite otherwise: the old file may be a hard link to a user's copy.
             _ => Err(error),
         })?;
         sync_name(&linked_file(&self.target))
@@ -152,7 +139,7 @@ pub(crate) fn check_target(target: &Path) -> io::Result<()> {
 
 /// Returns where the new content of a file is prepared. That is beside the file, or in the
 /// temporary directory if only the file itself is writable.
-fn staging_path(file: &Path) -> io::Result<(PathBuf, Access)> {
+pub(super) fn staging_path(file: &Path) -> io::Result<(PathBuf, Access)> {
     use io::ErrorKind::{PermissionDenied, ReadOnlyFilesystem};
     let try_at = |dir: &Path, access| {
         let path = dir.join(temporary_path(file).file_name().unwrap_or_default());
@@ -215,30 +202,6 @@ fn remove_leftovers(target: &Path) {
         {
             // A leftover that stays does no harm.
             let _ = fs::remove_file(sibling.path());
-        }
-    }
-}
-
-/// Keeps a file under a second name, before it is replaced. Returns that name.
-pub(crate) fn keep(path: &Path) -> io::Result<PathBuf> {
-    let mut number = 1_u32;
-    loop {
-        let mut name = path.file_name().unwrap_or_default().to_owned();
-        name.push(format!(".kept-{number}"));
-        let kept = path.with_file_name(name);
-        match fs::hard_link(path, &kept) {
-            Err(_) if kept.exists() => number += 1,
-            linked => {
-                if linked.is_err() {
-                    // Some file systems have no links, and a file that is a mount point cannot be
-                    // linked.
-                    // The copy may stay ours if only root could give it the file's owner.
-                    let _ = copy_access(path, &File::create(&kept)?);
-                    copy(path, &kept)?;
-                }
-                sync_name(&kept)?;
-                return Ok(kept);
-            }
         }
     }
 }

@@ -1,6 +1,9 @@
 //! Manages the parent of the members' directories. A temporary one is removed with its process, or by a later start.
 
-use super::data_dir::{DataLocation, LOCK_FILE, NodeDir, create_private_dir};
+use super::{
+    data_dir::{DataLocation, LOCK_FILE, NodeDir, create_private_dir},
+    state_dir::StateDir,
+};
 use crate::node::{NodeError, clock};
 use alloy::primitives::hex;
 use praline_types::volatile::Volatile;
@@ -25,6 +28,8 @@ pub(crate) enum DataRoot {
     Kept(PathBuf),
     /// A directory that is removed when this is dropped.
     Temporary(TemporaryRoot),
+    /// The directory beside the file of `--state`, which is removed once that has the whole chain.
+    BesideState(StateDir),
 }
 
 impl DataRoot {
@@ -34,6 +39,7 @@ impl DataRoot {
             Self::Memory => None,
             Self::Kept(path) => Some(path),
             Self::Temporary(root) => Some(&root.path),
+            Self::BesideState(dir) => Some(dir.path()),
         }
     }
 
@@ -125,7 +131,7 @@ fn has_running_member(root: &Path) -> bool {
 }
 
 #[cfg(unix)]
-fn has_same_owner(path: &Path, other: &Path) -> bool {
+pub(super) fn has_same_owner(path: &Path, other: &Path) -> bool {
     use std::os::unix::fs::MetadataExt as _;
     let owner = |path| {
         fs::symlink_metadata(path)
@@ -136,7 +142,7 @@ fn has_same_owner(path: &Path, other: &Path) -> bool {
 }
 
 #[cfg(not(unix))]
-fn has_same_owner(_path: &Path, _other: &Path) -> bool {
+pub(super) fn has_same_owner(_path: &Path, _other: &Path) -> bool {
     true
 }
 

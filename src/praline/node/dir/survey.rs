@@ -5,10 +5,12 @@ use super::first_start::FirstStart;
 use crate::{config::Config, node::NodeError};
 use alloy::primitives::Address;
 use praline_chain::{
+    Chain,
     archive::Archive,
     disk::{ChainStore, FILE_NAME},
+    spec::ChainSpec,
 };
-use praline_consensus::disk::LogReader;
+use praline_consensus::{AppliedState, disk::LogReader};
 use praline_replica::backup::stored_chain;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -127,6 +129,29 @@ impl DirSurvey {
             .or_else(of_spec)
     }
 
+    /// Returns the id with which the chain began.
+    pub(crate) fn first_chain_id(&self) -> Option<u64> {
+        let spec: ChainSpec = serde_json::from_str(self.spec.as_ref()?).ok()?;
+        Some(spec.chain_id)
+    }
+
+    /// Returns the id that the stored chain has now. This reads its whole state.
+    pub(crate) fn chain_id_in_force(&self) -> Option<u64> {
+        let (chain, _) = self.stored_chain()??;
+        Some(chain.settings().chain_id)
+    }
+
+    /// Reads the store, which may have no chain; `None` if it cannot be read.
+    #[expect(
+        clippy::option_option,
+        reason = "no caller needs the reason of a failure"
+    )]
+    fn stored_chain(&self) -> Option<Option<(Chain, AppliedState)>> {
+        let spec = Arc::new(serde_json::from_str(self.spec.as_ref()?).ok()?);
+        let archive = Archive::new(Arc::new(ChainStore::open_read_only(&self.path).ok()?));
+        stored_chain(&spec, &archive).ok()
+    }
+
     /// Returns whether the log has never had an entry; `false` if it cannot be read.
     fn has_empty_log(&self) -> bool {
         let path = self.path.join("log");
@@ -137,9 +162,7 @@ impl DirSurvey {
     /// Returns whether the stored chain has applied no entry; `false` if it cannot be read.
     fn has_empty_chain(&self) -> bool {
         let is_empty = || {
-            let spec = Arc::new(serde_json::from_str(self.spec.as_ref()?).ok()?);
-            let archive = Archive::new(Arc::new(ChainStore::open_read_only(&self.path).ok()?));
-            let stored = stored_chain(&spec, &archive).ok()?;
+            let stored = self.stored_chain()?;
             Some(stored.is_none_or(|(_, applied)| applied.position.is_none()))
         };
         matches!(self.path.join(FILE_NAME).try_exists(), Ok(false)) || is_empty() == Some(true)

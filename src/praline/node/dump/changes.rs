@@ -1,16 +1,29 @@
 //! Writes the dump of a running chain again when the chain has changed.
 
-use super::{DumpFileError, DumpFiles, Dumped, file_at};
-use crate::{node::dir::user_file::is_stream, telemetry::Printer};
+use super::{DumpFileError, DumpFiles, Dumped, file_at, write::Occasion};
+use crate::{
+    node::{
+        NodeError,
+        dir::{
+            state_dir::{Run, Serving},
+            user_file::is_stream,
+        },
+    },
+    telemetry::Printer,
+};
+use futures::future::select_all;
 use praline_chain::{archive::StoreError, dump::DumpError};
-use praline_replica::api::{Backend, ChainEvent};
+use praline_replica::{
+    Replica,
+    api::{Backend, ChainEvent},
+};
 use std::{sync::atomic::Ordering::Relaxed, time::Duration};
 use tokio::{
     sync::broadcast::{Receiver, error::RecvError},
-    time::{Instant, sleep},
+    time::sleep,
 };
 
-/// A pause of this many times a dump's duration keeps the dumps within a tenth of a core.
+/// A pause of this many times a dump's CPU time keeps the dumps within a tenth of a core.
 const PAUSE_FACTOR: u32 = 9;
 /// Spares the disk while a small chain changes all the time.
 const PAUSE_MIN: Duration = Duration::from_millis(100);
@@ -18,17 +31,44 @@ const PAUSE_MIN: Duration = Duration::from_millis(100);
 const FAILURE_PAUSE: Duration = Duration::from_secs(1);
 
 impl DumpFiles {
-    /// Takes the chain of a finished start as dumped.
-    pub(in crate::node) fn begin_with(&self, backend: &dyn Backend) {
-        self.dumped_version
-            .store(backend.local().version(), Relaxed);
-    }
-
-    /// Dumps changes while the future is polled, and no other program writes to the file.
-    pub(in crate::node) async fn dump_changes(
+    /// Takes the chain of a finished start as dumped. From now on, a recovery must be possible.
+    pub(in crate::node) async fn begin_with(
         &self,
         backend: &dyn Backend,
-        mut events: Receiver<ChainEvent>,
+        printer: &Printer,
+    ) -> Result<(), NodeError> {
+        let source = Dumped::of(backend);
+        let began_at = source.chain.last_entry().index;
+        self.dumped_version.store(source.chain.version(), Relaxed);
+        let Some(path) = self.state_file() else {
+            return Ok(());
+        };
+
+        let stamp = self.last.lock().await.recognize(&path).ok().flatten();
+        let written_at = stamp.as_ref().and_then(|stamp| stamp.log_index);
+        if written_at.is_some_and(|index| index < began_at) {
+            // The last run on this data directory was killed before its dump.
+            self.dumped_version.store(0, Relaxed);
+        }
+
+        let Some(dir) = &self.state_dir else {
+            return Ok(());
+        };
+        // A recovery takes a missing or unknown file for the user's choice.
+        if stamp.is_none() {
+            self.dump_chain(&source.pinned(), printer, Occasion::Running)
+                .await?;
+        }
+        let options = self.options;
+        Run::store(dir, Some(Serving { began_at, options })).map_err(NodeError::io("write to", dir))
+    }
+
+    /// Dumps the changes of the member that is furthest ahead, while the future is polled. `events`
+    /// has a receiver for each member.
+    pub(in crate::node) async fn dump_changes(
+        &self,
+        members: &[Replica],
+        mut events: Vec<Receiver<ChainEvent>>,
         printer: &Printer,
     ) {
         let Some(path) = self.dump.as_deref().map(file_at) else {
@@ -43,28 +83,33 @@ impl DumpFiles {
         let mut last_warning = None;
         loop {
             // A subscriber that does not read would hold the events of the whole pause.
-            let discard = async { while !matches!(events.recv().await, Err(RecvError::Closed)) {} };
+            let discard = async { while next_event(&mut events).await {} };
             tokio::select! {
                 () = sleep(pause) => {}
                 () = discard => return,
             }
-            while backend.local().version() == self.dumped_version.load(Relaxed) {
-                if let Err(RecvError::Closed) = events.recv().await {
+            let source = loop {
+                let ahead = members.iter().max_by_key(|member| member.local().version());
+                if let Some(ahead) = ahead
+                    && ahead.local().version() > self.dumped_version.load(Relaxed)
+                {
+                    break Dumped::of(ahead).pinned();
+                }
+                if !next_event(&mut events).await {
                     return;
                 }
-            }
+            };
 
-            let began = Instant::now();
-            let source = Dumped::of(backend).pinned();
-            let dumped = self.dump_from(&source, None).await;
-            let allowed = (began.elapsed() * PAUSE_FACTOR).max(PAUSE_MIN);
+            let dumped = self.dump_from(&source, printer, Occasion::Running).await;
+            let cpu_time = dumped.as_ref().copied().unwrap_or_default();
+            let allowed = (cpu_time * PAUSE_FACTOR).max(PAUSE_MIN);
             pause = match self.interval {
                 Some(interval) if is_prompt => interval.min(allowed),
                 Some(interval) => interval,
                 None => allowed,
             };
             match dumped {
-                Ok(()) => {
+                Ok(_) => {
                     self.dumped_version.store(source.chain.version(), Relaxed);
                     last_warning = None;
                 }
@@ -73,9 +118,6 @@ impl DumpFiles {
                     source: DumpError::Changed | DumpError::Store(StoreError::Stale),
                     ..
                 }) => {}
-                Err(error @ DumpFileError::Foreign(_)) => {
-                    return printer.warning(&error.to_string());
-                }
                 Err(error) => {
                     let warning = error.to_string();
                     if last_warning.as_ref() != Some(&warning) {
@@ -87,4 +129,13 @@ impl DumpFiles {
             }
         }
     }
+}
+
+/// Waits for an event of any member. Returns `false` if one of them has ended, or there is none.
+async fn next_event(events: &mut [Receiver<ChainEvent>]) -> bool {
+    if events.is_empty() {
+        return false;
+    }
+    let waiting = events.iter_mut().map(|member| Box::pin(member.recv()));
+    !matches!(select_all(waiting).await.0, Err(RecvError::Closed))
 }

@@ -4,10 +4,9 @@ use super::{
     DumpFileError, DumpFiles, file_at,
     last::{ExistingFile, Stamp},
     saved,
-    write::is_one_file,
 };
 use crate::{
-    node::NodeError,
+    node::{NodeError, dir::kept},
     telemetry::{Notice, Printer},
 };
 use praline_chain::{
@@ -18,6 +17,7 @@ use praline_replica::{
     api::Backend,
     load::{LoadError, is_taken, load_first},
 };
+use praline_types::task::block_in_place;
 use std::{
     fs::File,
     io::{self, BufReader},
@@ -27,10 +27,12 @@ use std::{
 /// A dump that is ready to be loaded.
 #[derive(Debug)]
 pub(in crate::node) struct ReadDump {
-    path: PathBuf,
-    /// The file when it was read.
+    pub(in crate::node) path: PathBuf,
+    /// The file when it was read, if it will be written back.
     stamp: Option<Stamp>,
     pub(in crate::node) dump: Dump,
+    /// What the start has removed from the dump, as the reason for a copy of its file.
+    pub(in crate::node) loss: Option<&'static str>,
 }
 
 impl DumpFiles {
@@ -47,7 +49,7 @@ impl DumpFiles {
         read: &ReadDump,
         printer: &Printer,
     ) -> Result<(), NodeError> {
-        let ReadDump { path, stamp, dump } = read;
+        let ReadDump { path, dump, .. } = read;
         let _notice = Notice::start(printer, format!("Loading `{}`", path.display()));
         match load_first(backend, dump).await {
             Ok(()) => {}
@@ -56,9 +58,6 @@ impl DumpFiles {
                 return Err(DumpFileError::Overtaken(path.clone()).into());
             }
             Err(error) => return Err(unloadable(path, error).into()),
-        }
-        if let Some(stamp) = stamp {
-            self.last.lock().await.add(stamp.clone());
         }
         let has_blocks = dump.height_without_blocks(&backend.local()).is_none();
         let blocks = if has_blocks { dump.blocks() } else { 0 };
@@ -70,13 +69,30 @@ impl DumpFiles {
         for warning in dump.warnings(&backend.local()) {
             printer.warning(&format!("`{}`: {warning}", path.display()));
         }
+
+        let Some(stamp) = &read.stamp else {
+            return Ok(());
+        };
+        let loss = || dump.loss_by_rewriting(&backend.local(), self.options);
+        if let Some(reason) = read.loss.or_else(loss) {
+            let kept = block_in_place(|| kept::keep(path));
+            let kept = kept.map_err(|source| DumpFileError::Keep {
+                path: path.clone(),
+                source,
+            })?;
+            printer.warning(&format!(
+                "`{}` will be replaced, and is kept as `{}`, because {reason}",
+                path.display(),
+                kept.display()
+            ));
+        }
+        self.last.lock().await.store(vec![stamp.clone()]);
         Ok(())
     }
 
     /// Returns whether `path` is the file of `--state`, and holds a dump of this directory's chain.
     pub(in crate::node) async fn is_own_state(&self, path: &Path) -> bool {
-        let written = self.dump.as_deref().map(file_at);
-        written.is_some_and(|written| is_one_file(&written, path))
+        self.written_back().is_some()
             && self.last.lock().await.find(path, 0) != ExistingFile::Foreign
     }
 }
@@ -103,12 +119,15 @@ impl ReadDump {
         let _notice = Notice::start(printer, format!("Reading `{}`", path.display()));
         let of = path.clone();
         let scratch = files.dir.as_deref().map(praline_rpc::scratch_in);
-        let read = tokio::task::spawn_blocking(move || Self::read_blocking(of, scratch)).await;
+        let is_written_back = files.written_back().is_some();
+        let work = move || Self::read_blocking(of, is_written_back, scratch);
+        let read = tokio::task::spawn_blocking(work).await;
         read.unwrap_or(Err(DumpFileError::Panicked(path)))
     }
 
     fn read_blocking(
         path: PathBuf,
+        is_written_back: bool,
         scratch: Option<Box<dyn Scratch>>,
     ) -> Result<Self, DumpFileError> {
         let unreadable = |source: io::Error| DumpFileError::Read {
@@ -116,7 +135,8 @@ impl ReadDump {
             source,
         };
         // Take the stamp first, so that a change during the read makes the file foreign.
-        let stamp = Stamp::of(&path).map_err(unreadable)?;
+        let stamp = is_written_back.then(|| Stamp::of(&path));
+        let stamp = stamp.transpose().map_err(unreadable)?;
         let file = BufReader::new(File::open(&path).map_err(unreadable)?);
         // It may be what a crash has left of a dump, so it does not count as a missing file.
         if path
@@ -129,6 +149,11 @@ impl ReadDump {
         let mut json = saved::json(Box::new(file)).map_err(unreadable)?;
         let parsed = Dump::read(&mut json, scratch);
         let dump = parsed.map_err(|error| unloadable(&path, error))?;
-        Ok(Self { path, stamp, dump })
+        Ok(Self {
+            path,
+            stamp,
+            dump,
+            loss: None,
+        })
     }
 }

@@ -1,29 +1,40 @@
-//! Names the dump files and their errors. `load` reads a dump at the start, `write` writes one, and
-//! `changes` decides when.
+//! Names the dump files and their errors. `load` reads a dump at the start, `write` writes one,
+//! `changes` decides when, and `recovery` completes the file of a killed process.
 
 mod changes;
-pub(crate) mod last;
+mod last;
 mod load;
+mod recovery;
 mod saved;
 mod write;
 
 pub(super) use load::ReadDump;
+pub(crate) use recovery::{recover_state, temporary_root};
 pub(super) use write::Dumped;
 
 use super::retry::for_a_while;
-use super::{NodeError, forking};
+use super::{
+    NodeError,
+    dir::{data_dir::DataRoot, user_file::is_stream},
+    forking,
+};
 use crate::config::{Config, FilesConfig};
-use alloy::primitives::B256;
 use last::LastDumps;
-use praline_chain::{Chain, dump::DumpError};
+use praline_chain::{
+    Chain,
+    dump::{DumpError, Options},
+};
 use praline_replica::{
     api::{Backend, ReadError},
     load::LoadError,
 };
 use std::{
-    io,
+    fs, io,
     path::{Path, PathBuf},
-    sync::{Arc, atomic::AtomicU64},
+    sync::{
+        Arc,
+        atomic::{AtomicBool, AtomicU64},
+    },
     time::Duration,
 };
 use tokio::sync::Mutex;
@@ -42,20 +53,22 @@ pub(crate) struct DumpFiles {
     pub(crate) dump: Option<PathBuf>,
     /// The interval of further dumps.
     pub(crate) interval: Option<Duration>,
-    /// Whether the dump has the state after every block.
-    pub(crate) historical_states: bool,
+    /// What the dumps hold beside the chain.
+    pub(crate) options: Options,
     /// The file for a fork's facts.
     pub(crate) fork_facts: Option<PathBuf>,
     /// Whether the file is that of `--state`, which follows every change.
     keeps_chain: bool,
     /// The version of the chain that needs no further dump.
     dumped_version: Arc<AtomicU64>,
-    /// The digest of this run's fork flags.
-    fork_flags: Option<B256>,
-    /// The block that those flags name.
+    /// Whether a dump during the run has named what it leaves out.
+    has_named_omissions: Arc<AtomicBool>,
+    /// The block that the fork flags name.
     pinned_block: Option<u64>,
     /// The first member's directory, in which a dump waits while it is loaded.
     dir: Option<PathBuf>,
+    /// The directory beside the state file, if the members' logs are there.
+    state_dir: Option<PathBuf>,
     /// The last dumps. The writer of the next one holds the lock.
     last: Arc<Mutex<LastDumps>>,
 }
@@ -103,13 +116,44 @@ pub(crate) enum DumpFileError {
         "the chain was not dumped, because another signal came first; the old file is unchanged"
     )]
     Cancelled,
-    /// This node has neither loaded nor written the file, so only the last dump may replace it.
+    /// The directory beside the file belongs to another process, which runs or was killed.
     #[error(
-        "`{}` gets no dump before the end: this node has neither loaded nor written the file that is there now, so it \
-         must not be lost; name another file with `--dump-state`",
-        .0.display()
+        "`{}` belongs to another Praline as long as `{}` exists, so this node does not write it",
+        path.display(), dir.display()
     )]
-    Foreign(PathBuf),
+    Shared {
+        /// The file.
+        path: PathBuf,
+        /// The directory.
+        dir: PathBuf,
+    },
+    /// The file will be written back, and the flags name another fork than its chain is.
+    #[error(
+        "the chain in `{0}` was made with {what} {made}, and {asker} asks for {asked}. To continue \
+         that chain, use the flags and variables that it was made with. To start another chain from \
+         it, use `--load-state {0}`, and write to another file",
+        path.display()
+    )]
+    OtherFork {
+        /// The file.
+        path: PathBuf,
+        /// The config or the command.
+        asker: String,
+        /// "the fork block", …
+        what: &'static str,
+        /// The value of the chain.
+        made: String,
+        /// The value of the flags.
+        asked: String,
+    },
+    /// The file would lose something, and cannot be copied.
+    #[error("cannot keep a copy of `{}`: {source}", path.display())]
+    Keep {
+        /// The file.
+        path: PathBuf,
+        /// The reason.
+        source: io::Error,
+    },
     /// The file could not be written at the end.
     #[error(
         "the chain cannot be dumped to `{}`: {source}; make the directory, let this user write there, or name another file",
@@ -135,34 +179,66 @@ impl From<&FilesConfig> for DumpFiles {
             must_exist: files.load_state.is_some(),
             dump: files.dump_state.as_ref().or(both.as_ref()).cloned(),
             interval: seconds.map(|seconds| Duration::from_secs(seconds.get())),
-            historical_states: files.preserve_historical_states,
+            options: Options {
+                historical_states: files.preserve_historical_states,
+                ..Options::default()
+            },
             fork_facts: files.fork_facts.clone(),
             keeps_chain: both.is_some(),
-            dumped_version: Arc::default(),
-            fork_flags: None,
-            pinned_block: None,
-            dir: None,
-            last: Arc::default(),
+            ..Self::default()
         }
     }
 }
 
 impl DumpFiles {
-    /// Returns the files of a config. `dir` is that of the first member, which has the records of dumps; they are
-    /// removed with its chain.
-    pub(super) fn of(config: &Config, dir: Option<&Path>) -> Self {
-        Self {
-            fork_flags: Some(forking::digest_of_flags(config)),
-            pinned_block: (config.fork.target.block.as_ref()).and_then(|block| block.parse().ok()),
-            ..Self::from(&config.files).recorded_in(dir)
+    /// Returns the files of a config. `dir` is that of the first member.
+    pub(super) fn of(config: &Config, root: Option<&DataRoot>, dir: Option<&Path>) -> Self {
+        let mut files = Self::from(&config.files);
+        files.options.fork_flags = Some(forking::digest_of_flags(config));
+        files.options.fork_provider = forking::digest_of_provider(config);
+        files.pinned_block =
+            (config.fork.target.block.as_ref()).and_then(|block| block.parse().ok());
+        files.dir = dir.map(Path::to_owned);
+        match root {
+            Some(DataRoot::BesideState(state_dir)) => files.recorded_beside(state_dir.path()),
+            _ => files.recorded_in(dir),
         }
     }
 
+    /// Keeps the record of dumps in a member's directory, so that it is removed with the chain.
     fn recorded_in(self, dir: Option<&Path>) -> Self {
+        let last = LastDumps::read(dir, dir.and_then(Path::parent));
         Self {
-            dir: dir.map(Path::to_owned),
-            last: Arc::new(Mutex::new(LastDumps::read(dir))),
+            last: Arc::new(Mutex::new(last)),
             ..self
+        }
+    }
+
+    /// Keeps that record in the directory beside the state file, where it outlives any one member.
+    fn recorded_beside(self, state_dir: &Path) -> Self {
+        Self {
+            state_dir: Some(state_dir.to_owned()),
+            last: Arc::new(Mutex::new(LastDumps::read(Some(state_dir), None))),
+            ..self
+        }
+    }
+
+    /// Returns the file that is both loaded and replaced, and so carries the chain from run to run.
+    pub(super) fn written_back(&self) -> Option<PathBuf> {
+        let loaded = file_at(self.load.as_ref()?);
+        let written = file_at(self.dump.as_ref()?);
+        let is_one_file = loaded == written
+            || fs::canonicalize(loaded)
+                .is_ok_and(|loaded| fs::canonicalize(&written).is_ok_and(|path| path == loaded));
+        (is_one_file && !is_stream(&written)).then_some(written)
+    }
+
+    /// Returns that file if it is the one of `--state`, which follows every change.
+    fn state_file(&self) -> Option<PathBuf> {
+        if self.keeps_chain {
+            self.written_back()
+        } else {
+            None
         }
     }
 }

@@ -1,5 +1,6 @@
 #![allow(clippy::unwrap_used)]
 use super::last::Stamp;
+use super::write::Occasion::{Last, Running};
 use super::*;
 use crate::{
     config::Settings,
@@ -160,28 +161,29 @@ async fn a_member_waits_while_another_one_initializes_the_chain() {
 }
 
 #[tokio::test]
-async fn a_file_that_was_not_loaded_is_left_alone_until_the_end_and_then_kept() {
+async fn a_file_that_was_not_loaded_is_kept_before_it_is_replaced() {
     let fixture = Fixture::new();
-    for name in ["chain.json", "copy.json"] {
-        fs::write(fixture.path(name), DUMP).unwrap();
-    }
+    let other = DUMP.replace("0x7", "0x8");
+    fs::write(fixture.path("chain.json"), DUMP).unwrap();
+    fs::write(fixture.path("copy.json"), &other).unwrap();
     let own = fixture.dumps(1, "chain.json");
     fixture.start(1, &own).await.unwrap();
     let copy = fixture.dumps(2, "copy.json");
     fixture.start(2, &copy).await.unwrap();
     let node = &fixture.dumped(2);
-    let error = copy.dump_from(node, None).await.unwrap_err();
-    assert!(matches!(error, DumpFileError::Foreign(_)), "{error}");
-    assert_eq!(fs::read_to_string(fixture.path("copy.json")).unwrap(), DUMP);
-    copy.dump_from(node, Some(&quiet())).await.unwrap();
-    let kept = fs::read_to_string(fixture.path("copy.json.kept-1"));
-    assert_eq!(kept.unwrap(), DUMP);
-    // Now it is this member's.
-    copy.dump_from(node, None).await.unwrap();
+    // The second time, the file is this member's.
+    for occasion in [Running, Last] {
+        copy.dump_from(node, &quiet(), occasion).await.unwrap();
+        let kept = fs::read_to_string(fixture.path("copy.json.kept-1"));
+        assert_eq!(kept.unwrap(), other);
+    }
+    assert!(!fixture.path("copy.json.kept-2").exists());
     // Members may share a file.
     let shared = fixture.dumps(2, "chain.json");
-    shared.dump_from(node, Some(&quiet())).await.unwrap();
-    own.dump_from(&fixture.dumped(1), None).await.unwrap();
+    shared.dump_from(node, &quiet(), Last).await.unwrap();
+    own.dump_from(&fixture.dumped(1), &quiet(), Running)
+        .await
+        .unwrap();
     assert!(!fixture.path("chain.json.kept-1").exists());
 }
 
@@ -197,10 +199,16 @@ async fn a_member_that_is_behind_leaves_the_newer_dump_of_another_one() {
     fixture.start(1, &ahead).await.unwrap();
     fixture.cluster.halt(2);
     fixture.cluster.node(1).write(note()).await.unwrap();
-    ahead.dump_from(&fixture.dumped(1), None).await.unwrap();
+    ahead
+        .dump_from(&fixture.dumped(1), &quiet(), Running)
+        .await
+        .unwrap();
     let newer = Stamp::of(&fixture.path("chain.json")).unwrap();
-    for printer in [None, Some(&printer)] {
-        behind.dump_from(&fixture.dumped(2), printer).await.unwrap();
+    for occasion in [Running, Last] {
+        behind
+            .dump_from(&fixture.dumped(2), &printer, occasion)
+            .await
+            .unwrap();
         assert_eq!(Stamp::of(&fixture.path("chain.json")).unwrap(), newer);
     }
     // There is no kept file and no temporary one.
@@ -228,8 +236,12 @@ async fn a_file_is_recognized_by_each_of_its_names() {
         load: Some(fixture.path("node1/../chain.json")),
         ..fixture.dumps(1, "chain.json")
     };
-    let error = dumps.dump_from(&fixture.dumped(1), None).await;
-    assert!(matches!(error, Err(DumpFileError::Foreign(_))));
+    dumps
+        .dump_from(&fixture.dumped(1), &quiet(), Running)
+        .await
+        .unwrap();
+    let kept = fs::read_to_string(fixture.path("chain.json.kept-1"));
+    assert_eq!(kept.unwrap(), DUMP);
 }
 
 #[tokio::test]
@@ -239,8 +251,8 @@ async fn a_stop_during_a_dump_leaves_a_complete_file() {
     let node = &fixture.dumped(1);
     for _ in 0..50 {
         // The signal drops the future, and the thread continues.
-        let _ = dumps.dump_from(node, None).now_or_never();
-        dumps.dump_from(node, Some(&quiet())).await.unwrap();
+        let _ = dumps.dump_from(node, &quiet(), Running).now_or_never();
+        dumps.dump_from(node, &quiet(), Last).await.unwrap();
         let text = fs::read(fixture.path("chain.json")).unwrap();
         let dump: Value = serde_json::from_slice(&text).unwrap();
         assert!(dump["blocks"].is_array());

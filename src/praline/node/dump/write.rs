@@ -4,12 +4,15 @@
 
 use super::{
     DumpFileError, DumpFiles, file_at,
-    last::{ExistingFile, LastDumps},
+    last::{ExistingFile, LastDumps, Stamp},
 };
 use crate::{
     node::{
+        clock,
         dir::{
+            kept,
             new_file::{NewFile, check_target},
+            state_dir::{Run, StateDir},
             user_file::is_stream,
         },
         forking,
@@ -26,10 +29,11 @@ use praline_chain::{
 use praline_replica::api::Backend;
 use praline_types::task::block_in_place;
 use std::{
-    fs::{self, File},
+    fs::File,
     io::BufWriter,
-    path::Path,
-    sync::Arc,
+    path::{Path, PathBuf},
+    sync::{Arc, atomic::Ordering::Relaxed},
+    time::Duration,
 };
 use tokio::sync::OwnedMutexGuard;
 
@@ -58,11 +62,22 @@ impl Dumped {
     }
 }
 
+/// When a dump is written.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Occasion {
+    /// Another one may follow.
+    Running,
+    /// The node stops, so the dump is reported.
+    Last,
+}
+
 /// A complete new file, and the lock for writing. The fields are dropped in this order, so the temporary file is
 /// removed before the next dump is written.
 struct Written {
     new: NewFile,
     last: OwnedMutexGuard<LastDumps>,
+    stamp: Stamp,
+    cpu_time: Duration,
 }
 
 impl DumpFiles {
@@ -86,76 +101,133 @@ impl DumpFiles {
         printer: &Printer,
         signal: impl Future<Output = ()>,
     ) -> Result<(), DumpFileError> {
-        tokio::select! {
+        let dumped = tokio::select! {
             biased;
-            dumped = self.dump_from(source, Some(printer)) => dumped,
+            dumped = self.dump_from(source, printer, Occasion::Last) => dumped.map(drop),
             () = signal => Err(DumpFileError::Cancelled),
+        };
+        match (&self.state_dir, &dumped) {
+            // If this fails, the next start finds nothing to recover, and removes the directory.
+            (Some(dir), Ok(())) => drop(Run::store(dir, None)),
+            (Some(dir), Err(_)) if dir.exists() => printer.warning(&format!(
+                "`{}` still has the chain, and the next start completes the file from there",
+                dir.display()
+            )),
+            _ => {}
         }
+        dumped
     }
 
-    /// Writes the chain of a member to the file, if there is one. The last dump has a `printer`, which reports it. It
-    /// also replaces a file that this node has neither loaded nor written, and keeps that under another name.
+    /// Writes the chain of a member and a fork's facts to their files. Returns the CPU time.
     pub(super) async fn dump_from(
         &self,
         source: &Dumped,
-        printer: Option<&Printer>,
-    ) -> Result<(), DumpFileError> {
+        printer: &Printer,
+        occasion: Occasion,
+    ) -> Result<Duration, DumpFileError> {
         // Try both files: they may be on different file systems, and one may be read-only.
-        let dumped = self.dump_chain(source, printer).await;
+        let dumped = self.dump_chain(source, printer, occasion).await;
+        let printer = (occasion == Occasion::Last).then_some(printer);
         let facts = self.write_fork_facts(source, printer).await;
-        dumped.and(facts)
+        Ok(dumped? + facts?)
     }
 
-    async fn dump_chain(
+    /// Writes the dump, unless its file has a newer one. A copy is kept of a file that carries the
+    /// chain from run to run, if this node has neither loaded nor written its content.
+    pub(super) async fn dump_chain(
         &self,
         source: &Dumped,
-        printer: Option<&Printer>,
-    ) -> Result<(), DumpFileError> {
-        let Some(path) = self.dump.as_deref().map(file_at) else {
-            return Ok(());
+        printer: &Printer,
+        occasion: Occasion,
+    ) -> Result<Duration, DumpFileError> {
+        let Some(path) = self.target(source, printer, occasion)? else {
+            return Ok(Duration::ZERO);
         };
         let Dumped { chain, archive } = source.clone();
         let log_index = chain.last_entry().index;
-        let options = dump::Options {
-            historical_states: self.historical_states,
-            fork_flags: self.fork_flags,
-        };
+        let options = self.options;
         let writing = self.write(&path, move |out| {
             let view = View::new(chain, archive, 0);
             dump::write_traced(&view, options, &NEVER_CANCELLED, out)
         });
         let mut written = writing.await?;
+        written.stamp.log_index = Some(log_index);
+
         // There is no `await` from here on, so a signal cannot interrupt the replacement of the file.
-        let found = written.last.find(&path, log_index);
+        let found = if is_stream(&path) {
+            ExistingFile::Replaceable
+        } else {
+            block_in_place(|| written.last.find(&path, log_index))
+        };
         if found == ExistingFile::Newer {
             // At intervals, this is usual: the members write one after the other.
-            if let Some(printer) = printer {
+            if occasion == Occasion::Last {
                 printer.warning(&format!(
                     "the chain was not dumped to `{}`, because another member has dumped a newer state of it there",
                     path.display()
                 ));
             }
-            return Ok(());
+            return Ok(written.cpu_time);
         }
         // With `--dump-state` alone, any file may be replaced.
-        let loaded = self.load.as_deref().map(file_at);
-        let is_read_too = loaded.is_some_and(|loaded| is_one_file(&loaded, &path));
-        let is_foreign = found == ExistingFile::Foreign && is_read_too && !is_stream(&path);
-        if is_foreign && printer.is_none() {
-            return Err(DumpFileError::Foreign(path));
-        }
+        let is_written_back = self.written_back().is_some();
+        let must_keep = found == ExistingFile::Foreign && is_written_back;
         let finished = block_in_place(|| {
             written.new.finish(|new| {
-                let kept = is_foreign.then(|| new.keep_old()).transpose()?;
-                written.last.put(new, log_index)?;
+                let kept = must_keep.then(|| written.last.keep_foreign(&path));
+                let kept = kept.transpose()?;
+                written.last.put(new, written.stamp)?;
                 Ok(kept)
             })
         });
         let kept = finished.map_err(|error| unwritten(&path, error))?;
-        if let Some(printer) = printer {
-            report(printer, &path, kept.as_deref());
+
+        let path = path.display();
+        if occasion == Occasion::Last {
+            printer.text(format!("Dumped the chain to `{path}`"));
         }
-        Ok(())
+        if let Some(kept) = kept {
+            printer.warning(&format!(
+                "the file that was at `{path}` is `{}` now, because this node had neither loaded nor written it",
+                kept.display()
+            ));
+        }
+        // A run whose file is written back refuses what it could not keep beyond the last dump.
+        if let Some(warning) = dump::omissions(&source.chain)
+            && (occasion == Occasion::Last
+                || !(is_written_back || self.has_named_omissions.swap(true, Relaxed)))
+        {
+            printer.warning(&format!("`{path}`: {warning}"));
+        }
+        Ok(written.cpu_time)
+    }
+
+    /// Returns the file for a dump, if one is needed. While another process has the directory beside
+    /// the state file, a change of that file would prevent its recovery. The last dump then gets the
+    /// name of a copy.
+    fn target(
+        &self,
+        source: &Dumped,
+        printer: &Printer,
+        occasion: Occasion,
+    ) -> Result<Option<PathBuf>, DumpFileError> {
+        let Some(path) = self.written_back() else {
+            return Ok(self.dump.as_deref().map(file_at));
+        };
+        let dir = StateDir::path_for(&path);
+        if self.state_dir.is_some() || !dir.is_dir() {
+            return Ok(Some(path));
+        }
+
+        if occasion == Occasion::Running {
+            return Err(DumpFileError::Shared { path, dir });
+        }
+        if source.chain.version() == self.dumped_version.load(Relaxed) {
+            return Ok(None);
+        }
+        let free = kept::free_name(&path).map_err(|error| unwritten(&path, error))?;
+        printer.warning(&DumpFileError::Shared { path, dir }.to_string());
+        Ok(Some(free))
     }
 
     /// Writes a fork's facts, if there is a file for them.
@@ -163,9 +235,9 @@ impl DumpFiles {
         &self,
         source: &Dumped,
         printer: Option<&Printer>,
-    ) -> Result<(), DumpFileError> {
+    ) -> Result<Duration, DumpFileError> {
         let (Some(path), Some(record)) = (&self.fork_facts, source.chain.fork_record()) else {
-            return Ok(());
+            return Ok(Duration::ZERO);
         };
         let number = record.base.header.number;
         if let Some(pinned) = self.pinned_block.filter(|pinned| *pinned != number) {
@@ -173,7 +245,7 @@ impl DumpFiles {
             if let Some(printer) = printer {
                 printer.warning(&format!("`{}` was not updated: it is for block {pinned}, and the fork has moved to block {number}", path.display()));
             }
-            return Ok(());
+            return Ok(Duration::ZERO);
         }
         let record = Arc::new(record);
         let shared = Arc::clone(&record);
@@ -184,8 +256,10 @@ impl DumpFiles {
             )?)
         });
         let written = writing.await?;
-        let finished = block_in_place(|| forking::put_record(written.new, &record, printer));
-        finished.map_err(|error| unwritten(path, error))
+        let (finished, cpu_time) =
+            block_in_place(|| clock::timed(|| forking::put_record(written.new, &record, printer)));
+        finished.map_err(|error| unwritten(path, error))?;
+        Ok(written.cpu_time + cpu_time)
     }
 
     /// Writes a complete file beside another one, when no other file is being written. A signal drops the future, but
@@ -197,7 +271,16 @@ impl DumpFiles {
     ) -> Result<Written, DumpFileError> {
         let last = Arc::clone(&self.last).lock_owned().await;
         let target = path.to_owned();
-        let work = move || NewFile::write(&target, write).map(|new| Written { new, last });
+        let work = move || -> Result<Written, DumpError> {
+            let (new, cpu_time) = clock::timed(|| NewFile::write(&target, write));
+            let new = new?;
+            Ok(Written {
+                stamp: Stamp::of(&new.path)?,
+                new,
+                last,
+                cpu_time,
+            })
+        };
         let written = tokio::task::spawn_blocking(work).await;
         written
             .map_err(|_| DumpFileError::Panicked(path.to_owned()))?
@@ -205,28 +288,10 @@ impl DumpFiles {
     }
 }
 
-/// Returns whether two names are of one file, which exists.
-pub(super) fn is_one_file(one: &Path, other: &Path) -> bool {
-    let [one, other] = [one, other].map(|path| fs::canonicalize(path).ok());
-    one.is_some() && one == other
-}
-
 /// Returns the error for a file that was not written.
 fn unwritten(path: &Path, error: impl Into<DumpError>) -> DumpFileError {
     DumpFileError::Dump {
         path: path.to_owned(),
         source: error.into(),
-    }
-}
-
-/// Prints the path of the dump, and that of the kept old file.
-fn report(printer: &Printer, path: &Path, kept: Option<&Path>) {
-    let path = path.display();
-    printer.text(format!("Dumped the chain to `{path}`"));
-    if let Some(kept) = kept {
-        printer.warning(&format!(
-            "the file that was at `{path}` is `{}` now, because this node had neither loaded nor written it",
-            kept.display()
-        ));
     }
 }

@@ -92,6 +92,14 @@ struct CachedAccount {
 }
 
 impl FactsFile {
+    /// Returns the number of the block that the facts describe.
+    pub(in crate::node) fn block_number(&self) -> u64 {
+        match self {
+            Self::Record(record) => record.base.header.number,
+            Self::Anvil(cache) => cache.block().0,
+        }
+    }
+
     /// Reads a file.
     pub(super) fn read(path: &Path) -> Result<Self, String> {
         let text = text(path).map_err(|error| error.to_string())?;

@@ -4,8 +4,8 @@
 //! the log. Where the log was purged, the replay starts at the checkpoint. A backup has no log: its state is taken as
 //! it is, and the state's root is recomputed.
 //!
-//! *Invariants.* Nothing is written to the directory or the file. Only entries that are known to be committed are
-//! applied. The same entries give the same chain, on any machine. *Limit.* The chain is in memory.
+//! *Invariants.* Nothing is written to the directory or the file. A replay applies only entries that are known to be
+//! committed. The same entries give the same chain, on any machine. *Limit.* The chain is in memory.
 
 pub(crate) mod rehearsal;
 
@@ -261,6 +261,32 @@ impl StoppedNode {
         // A stored chain is always committed, also if the log has no record of this yet.
         let committed = self.log.committed().max(stored_index);
         let last = bound(to, beginning, committed.unwrap_or_default())?;
+        let mut replayed = self.apply(&prepared, archive, last, printer, watch)?;
+        let logged = self.log.last().unwrap_or(last);
+        replayed.beginning = beginning;
+        replayed.uncommitted = logged.saturating_sub(last.max(committed.unwrap_or(0)));
+        Ok(replayed)
+    }
+
+    /// Continues the stored chain with the rest of the log, as the node would if it became the
+    /// leader. That includes the entries which are not known to be committed.
+    pub(crate) fn resume(&self, printer: &Printer) -> Result<Replayed, ReplayError> {
+        let archive = self.archive()?;
+        let prepared = prepare(&self.spec, &archive)?;
+        let last = self.log.last().max(prepared.stored_index());
+        let last = last.ok_or(ReplayError::Missing(0))?;
+        self.apply(&prepared, archive, last, printer, &mut |_, _| Ok(()))
+    }
+
+    /// Applies the entries after those of a chain, up to `last`.
+    fn apply(
+        &self,
+        prepared: &Prepared,
+        archive: Arc<Archive>,
+        last: LogIndex,
+        printer: &Printer,
+        watch: &mut Watch<'_>,
+    ) -> Result<Replayed, ReplayError> {
         let first = prepared.stored_index().map_or(0, |index| index + 1);
         watch(prepared.chain(), &archive)?;
         let mut applier = prepared.applier();
@@ -280,14 +306,10 @@ impl StoppedNode {
         }
         progress.finish();
         Ok(Replayed {
-            beginning,
+            beginning: ReplayStart::Checkpoint(first.saturating_sub(1)),
             last_index: last,
             entries: total,
-            uncommitted: self
-                .log
-                .last()
-                .unwrap_or(last)
-                .saturating_sub(last.max(committed.unwrap_or(0))),
+            uncommitted: 0,
             chain: prepared.chain(),
             archive,
         })

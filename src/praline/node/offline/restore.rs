@@ -18,6 +18,7 @@ use crate::{
         dir::{data_dir::NodeDir, generated::store_keys, mnemonic, survey::DirSurvey},
         start::{
             earlier_meaning::keep_earlier_meaning,
+            fork_flags::record_restored,
             settings::{self, Difference, difference, follow_config},
         },
     },
@@ -194,7 +195,7 @@ pub(crate) async fn restore(restore: Restore, printer: &Printer) -> Result<Resto
             ..manifest.rules.clone()
         };
     }
-    adopt_spec(&restore.file, config, &manifest)?;
+    let other_id = adopt_spec(&restore.file, config, &manifest)?;
     let names: Vec<String> = match &restore.node {
         None => config
             .members
@@ -227,7 +228,7 @@ pub(crate) async fn restore(restore: Restore, printer: &Printer) -> Result<Resto
         return Err(RestoreError::OtherSibling(sibling));
     }
     let dirs: Vec<&NodeDir> = dirs.iter().collect();
-    write_or_clean_up(&restore.file, config, &dirs, &manifest, printer).await?;
+    write_or_clean_up(&restore.file, config, &dirs, &manifest, other_id, printer).await?;
     Ok(Restored {
         hash,
         members: names,
@@ -269,8 +270,8 @@ pub(in crate::node) async fn restore_for_start(
         return Ok(());
     }
     let (_, manifest) = check(file, printer)?;
-    adopt_spec(file, config, &manifest)?;
-    write_or_clean_up(file, config, dirs, &manifest, printer).await
+    let other_id = adopt_spec(file, config, &manifest)?;
+    write_or_clean_up(file, config, dirs, &manifest, other_id, printer).await
 }
 
 async fn write_or_clean_up(
@@ -278,12 +279,13 @@ async fn write_or_clean_up(
     config: &Config,
     dirs: &[&NodeDir],
     manifest: &Manifest,
+    other_id: Option<u64>,
     printer: &Printer,
 ) -> Result<(), RestoreError> {
     for dir in dirs {
         dir.begin_restoration()?;
     }
-    if let Err(error) = write_dirs(file, config, dirs, manifest, printer).await {
+    if let Err(error) = write_dirs(file, config, dirs, manifest, other_id, printer).await {
         // The next restoration removes remaining files.
         let _ = dirs.iter().try_for_each(|dir| {
             dir.remove_restored()?;
@@ -303,9 +305,17 @@ async fn write_or_clean_up(
 
 /// Gives the config the chain spec of the backup, or refuses a config for another chain. Settings that may change from
 /// start to start follow the config from the first start on; see `start::settings`.
-fn adopt_spec(path: &Path, config: &mut Config, manifest: &Manifest) -> Result<(), RestoreError> {
+///
+/// Returns the config's chain id if that is not the spec's. It may be the one in force, which only
+/// the restored chain can show.
+fn adopt_spec(
+    path: &Path,
+    config: &mut Config,
+    manifest: &Manifest,
+) -> Result<Option<u64>, RestoreError> {
     config.settle_genesis_time(manifest.rules.genesis.timestamp);
     keep_earlier_meaning(config, &manifest.rules);
+    let asked_id = std::mem::replace(&mut config.chain.chain_id, manifest.rules.chain_id);
     if let Some(Difference { what, made, asked }) = difference(&manifest.rules, &config.chain) {
         return Err(RestoreError::OtherRules {
             path: path.to_owned(),
@@ -325,7 +335,7 @@ fn adopt_spec(path: &Path, config: &mut Config, manifest: &Manifest) -> Result<(
         config_id: config.digest_with(&spec),
         rules: Arc::new(spec),
     });
-    Ok(())
+    Ok((asked_id != manifest.rules.chain_id).then_some(asked_id))
 }
 
 /// Returns the accounts of a config without those that only the config funds: the first start adds and funds these.
@@ -342,6 +352,7 @@ async fn write_dirs(
     config: &Config,
     dirs: &[&NodeDir],
     manifest: &Manifest,
+    other_id: Option<u64>,
     printer: &Printer,
 ) -> Result<(), RestoreError> {
     let position = LogPosition {
@@ -353,6 +364,17 @@ async fn write_dirs(
         return Ok(());
     };
     let chain = write_chain(file, config, first.path(), position)?;
+    let in_force = chain.settings().chain_id;
+    if let Some(asked) = other_id.filter(|asked| *asked != in_force) {
+        return Err(RestoreError::OtherRules {
+            path: file.to_owned(),
+            config: config.name(),
+            what: "chain id",
+            made: in_force.to_string(),
+            asked: asked.to_string(),
+        });
+    }
+    record_restored(&chain, dirs);
     warn_of_tokens(&chain, printer);
     let random = chain.appendix().random_accounts.clone();
     drop(chain);

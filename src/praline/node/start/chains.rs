@@ -8,7 +8,7 @@ use crate::{
     telemetry::{Notice, Printer},
 };
 use futures::future::try_join_all;
-use praline_chain::{ForkChoices, catalogue::Recipe};
+use praline_chain::{ForkChoices, catalogue::Recipe, spec::Hardfork};
 use praline_replica::{
     Replica,
     api::{Backend as _, WriteError},
@@ -27,6 +27,7 @@ const UNMARKED_TTL_FORMAT: u32 = 5;
 const UNMARKED_TTL_MS: u64 = 7 * 86_400_000;
 
 pub(super) const NAMED_CHAINS: &str = "named chains";
+pub(super) const BASELINE: &str = "a baseline";
 
 /// Returns the networks that chains may fork. They share the timeouts and the cache of `[fork]`,
 /// and not its headers, which may be secret.
@@ -52,18 +53,23 @@ pub(super) fn networks(config: &Config) -> BTreeMap<String, Arc<dyn Upstream>> {
     networks.collect()
 }
 
-/// Refuses a config that names another fork, block or chain id for a stored chain, and a restored
-/// chain that `--state` would lose.
+/// Refuses a config that names another fork, block, chain id or hardfork for a stored chain, and
+/// what `--state` would lose of a restored chain.
 pub(super) fn check_stored(
     shared: &Shared,
     replica: &Replica,
     surveys: &[DirSurvey],
 ) -> Result<(), NodeError> {
     let config = &shared.config;
-    if replica.local().catalogue().iter().next().is_some()
-        && let Some(error) = lost_by_state(config, shared.root.as_ref(), NAMED_CHAINS)
-    {
-        return Err(error);
+    let main = replica.local();
+    let has_chains = main.catalogue().iter().next().is_some();
+    for (is_present, lost) in [
+        (has_chains, NAMED_CHAINS),
+        (main.baseline().is_some(), BASELINE),
+    ] {
+        if is_present && let Some(error) = lost_by_state(config, shared.root.as_ref(), lost) {
+            return Err(error);
+        }
     }
 
     // The config of an earlier version may have differed for a long time, with only a warning.
@@ -95,6 +101,10 @@ fn difference(asked: &Recipe, stored: &ChainSummary, config: &Config) -> Option<
     }
     let made = &stored.listing.recipe;
     let chain_id = asked.chain_id.or_else(|| switched_chain_id(stored, config));
+    let hardfork = match made.network {
+        Some(_) => made.hardfork,
+        None => Some(stored.listing.spec(&config.rules()).genesis_rules().fork),
+    };
     let (what, made, asked) = if asked.network != made.network {
         (
             "the network",
@@ -109,6 +119,13 @@ fn difference(asked: &Recipe, stored: &ChainSummary, config: &Config) -> Option<
         )
     } else if ![None, made.chain_id, Some(stored.chain_id)].contains(&chain_id) {
         ("chain id", stored.chain_id.to_string(), text(chain_id))
+    } else if ![None, hardfork].contains(&asked.hardfork) {
+        let made = hardfork.map_or("of its network", Hardfork::name);
+        (
+            "the hardfork",
+            made.to_owned(),
+            text(asked.hardfork.map(Hardfork::name)),
+        )
     } else {
         return None;
     };

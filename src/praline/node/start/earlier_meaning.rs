@@ -4,7 +4,10 @@
 //! each start.
 
 use super::settings::difference;
-use crate::config::Config;
+use crate::{
+    config::Config,
+    node::{NodeError, dir::survey::DirSurvey},
+};
 use praline_chain::spec::{ChainSpec, GenesisSpec, Hardfork};
 
 /// Lets a config mean what it meant when the chain `made` began, although defaults may have
@@ -14,6 +17,38 @@ pub(in crate::node) fn keep_earlier_meaning(config: &mut Config, made: &ChainSpe
     keep_earlier_reading(config, made);
     keep_stored_values(config, made);
     keep_real_clock(config, made);
+}
+
+/// Lets a config name the id that a stored chain has now. A fork or a cheat may have replaced the
+/// id of its chain spec.
+pub(super) fn accept_chain_id_in_force(
+    config: &mut Config,
+    surveys: &[DirSurvey],
+) -> Result<(), NodeError> {
+    let asked = config.chain.chain_id;
+    let mut used = surveys.iter().filter(|survey| survey.is_used());
+    let Some((survey, first)) = used.find_map(|survey| Some((survey, survey.first_chain_id()?)))
+    else {
+        return Ok(());
+    };
+    if first == asked || !config.is_written("chain", "chain_id") {
+        return Ok(());
+    }
+    match survey.chain_id_in_force() {
+        Some(in_force) if in_force == asked => config.chain.chain_id = first,
+        Some(in_force) if in_force != first => {
+            return Err(NodeError::OtherChain {
+                path: survey.path.clone(),
+                config: config.asker(),
+                what: "chain id",
+                made: in_force.to_string(),
+                asked: asked.to_string(),
+            });
+        }
+        // The plan refuses it.
+        _ => {}
+    }
+    Ok(())
 }
 
 /// Lets a chain that began with the real clock keep it, because its time cannot return to that of

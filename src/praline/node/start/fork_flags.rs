@@ -1,23 +1,29 @@
-//! Refuses flags that name another fork than the stored chain is.
+//! Refuses flags that name another fork than a stored or dumped chain is.
 //!
 //! `anvil_reset` and a refresh move a fork away from the flags of its first start. A flag is
 //! therefore accepted if it names either the present chain, or what an earlier start has named.
 
+use super::settings::Difference;
 use crate::{
     config::Config,
     node::{
         NodeError,
         dir::{
+            data_dir::NodeDir,
             first_start::{FirstStart, Property},
             survey::DirSurvey,
         },
         dump::wait_for_chain,
+        forking::{self, FactsFile},
     },
     telemetry::Printer,
 };
 use alloy::primitives::{U64, keccak256};
-use praline_chain::Chain;
-use praline_replica::{api::Backend, upstream::ForkTarget};
+use praline_chain::{Chain, ForkBase, dump::Dump};
+use praline_replica::{
+    api::Backend,
+    upstream::{ForkTarget, Upstream},
+};
 use std::time::Duration;
 
 /// The time in which a new provider must name its network. A stored chain starts without it.
@@ -62,8 +68,9 @@ impl<'a> ForkFlags<'a> {
         let mut network = None;
         if let Some(provider) = provider(backend)
             && !flags.accepted().contains(&provider)
+            && let Some(upstream) = backend.upstream()
         {
-            network = network_of_provider(backend).await;
+            network = network_of(&*upstream).await;
             flags.has_unknown_provider = network.is_none();
         }
         if flags.other_value(&backend.local(), network).is_none() {
@@ -131,16 +138,9 @@ impl<'a> ForkFlags<'a> {
         named.find(|value| !present.contains(value) && !self.accepted().contains(value))
     }
 
-    fn refusal(&self, (property, asked): Value, chain: &Chain, survey: &DirSurvey) -> NodeError {
+    fn refusal(&self, value: Value, chain: &Chain, survey: &DirSurvey) -> NodeError {
         let known = self.accepted().iter().cloned().chain(values_of(chain));
-        let made = value_for(property, known).unwrap_or_else(|| "none".to_owned());
-        let (what, made) = match property {
-            Property::Fork => ("no", "fork".to_owned()),
-            Property::Network | Property::Provider => ("the forked network", made),
-            Property::Block => ("the fork block", made),
-            Property::Transaction => ("the fork transaction", made),
-            Property::ChainId => ("chain id", made),
-        };
+        let Difference { what, made, asked } = difference(value, known);
         NodeError::OtherChain {
             path: survey.path.clone(),
             config: self.config.asker(),
@@ -166,11 +166,61 @@ impl<'a> ForkFlags<'a> {
     }
 }
 
-fn value_for(property: Property, values: impl IntoIterator<Item = Value>) -> Option<String> {
-    let mut values = values.into_iter();
-    values
-        .find(|(own, _)| *own == property)
-        .map(|(_, text)| text)
+/// Binds the later starts of a restored directory to the fork of its chain.
+pub(in crate::node) fn record_restored(chain: &Chain, dirs: &[&NodeDir]) {
+    let record = FirstStart {
+        accepted: values_of(chain),
+        has_dumped_rules: false,
+    };
+    for dir in dirs {
+        record.store(dir.path());
+    }
+}
+
+/// Returns how the fork that the flags name differs from that of a dump which Praline has written.
+pub(super) async fn difference_from_dump(
+    config: &Config,
+    facts: Option<&FactsFile>,
+    dump: &Dump,
+) -> Option<Difference> {
+    let base = dump.fork().map(|record| &record.base);
+    let mut network = None;
+    if base.is_some_and(|base| base.network.is_some())
+        && !config.fork.urls.is_empty()
+        && dump.fork_provider() != forking::digest_of_provider(config)
+    {
+        network = network_of(&*forking::upstream(&config.fork)).await;
+    }
+
+    let mut named = Vec::new();
+    if dump.fork_flags() == Some(forking::digest_of_flags(config)) {
+        // The dump's own run had these flags, and a reset may have moved its fork since.
+        named.extend(network.map(|id| (Property::Network, id.to_string())));
+    } else {
+        named = named_fork(config, network);
+        named.extend(facts.map(|file| (Property::Block, file.block_number().to_string())));
+        // A tag or a distance leaves the choice of the block to the dump.
+        named.retain(|(property, text)| {
+            *property != Property::Block || text.starts_with(|first: char| first.is_ascii_digit())
+        });
+    }
+    let present = base.map_or_default(values_of_fork);
+    let other = named.into_iter().find(|value| !present.contains(value))?;
+    Some(difference(other, present))
+}
+
+/// Describes a flag's value, beside the first of the `known` values of its property.
+fn difference((property, asked): Value, known: impl IntoIterator<Item = Value>) -> Difference {
+    let made = known.into_iter().find(|(own, _)| *own == property);
+    let made = made.map_or_else(|| "none".to_owned(), |(_, text)| text);
+    let (what, made) = match property {
+        Property::Fork => ("no", "fork".to_owned()),
+        Property::Network | Property::Provider => ("the forked network", made),
+        Property::Block => ("the fork block", made),
+        Property::Transaction => ("the fork transaction", made),
+        Property::ChainId => ("chain id", made),
+    };
+    Difference { what, made, asked }
 }
 
 fn is_fork() -> Value {
@@ -179,21 +229,26 @@ fn is_fork() -> Value {
 
 /// Returns the values that the flags name. `network` is the provider's answer.
 fn named(config: &Config, chain: &Chain, network: Option<u64>) -> Vec<Value> {
+    let mut values = named_fork(config, network);
+    // The defaults of `--like` yield to a stored chain.
+    let is_written = |key| config.is_written("fork", key);
+    if let Some(fork) = chain.fork()
+        && (is_written("own_chain_id") || is_written("keep_chain_id"))
+        && let Some(id) = (config.fork.options.choices).chain_id_for(fork.base.network_chain_id())
+    {
+        values.push((Property::ChainId, id.to_string()));
+    }
+    values
+}
+
+/// Returns those of the values that say what is forked.
+fn named_fork(config: &Config, network: Option<u64>) -> Vec<Value> {
     let target = &config.fork.target;
     let block = target.block.as_deref().filter(|block| *block != "latest");
     let block = block.map(|block| match block.parse::<U64>() {
         Ok(number) if block.len() < HASH_CHARS => number.to_string(),
         _ => block.to_lowercase(),
     });
-    // The defaults of `--like` yield to a stored chain.
-    let is_written = |key| config.is_written("fork", key);
-    let mut chain_id = None;
-    if let Some(fork) = chain.fork()
-        && (is_written("own_chain_id") || is_written("keep_chain_id"))
-    {
-        chain_id = (config.fork.options.choices).chain_id_for(fork.base.network_chain_id());
-    }
-
     let values = [
         (
             Property::Network,
@@ -204,7 +259,6 @@ fn named(config: &Config, chain: &Chain, network: Option<u64>) -> Vec<Value> {
             Property::Transaction,
             target.transaction.map(|hash| hash.to_string()),
         ),
-        (Property::ChainId, chain_id.map(|id| id.to_string())),
     ];
     let values = values
         .into_iter()
@@ -220,10 +274,14 @@ fn named(config: &Config, chain: &Chain, network: Option<u64>) -> Vec<Value> {
 /// Returns the values that describe a chain.
 fn values_of(chain: &Chain) -> Vec<Value> {
     let mut values = vec![(Property::ChainId, chain.settings().chain_id.to_string())];
-    let Some(base) = chain.fork().map(|fork| &fork.base) else {
-        return values;
-    };
-    values.extend([
+    if let Some(fork) = chain.fork() {
+        values.extend(values_of_fork(&fork.base));
+    }
+    values
+}
+
+fn values_of_fork(base: &ForkBase) -> Vec<Value> {
+    let mut values = Vec::from([
         is_fork(),
         (Property::Network, base.network_chain_id().to_string()),
         (Property::Block, base.header.number.to_string()),
@@ -244,8 +302,7 @@ fn provider(backend: &dyn Backend) -> Option<Value> {
     Some((Property::Provider, keccak256(url).to_string()))
 }
 
-async fn network_of_provider(backend: &dyn Backend) -> Option<u64> {
-    let upstream = backend.upstream()?;
+async fn network_of(upstream: &dyn Upstream) -> Option<u64> {
     let newest = tokio::time::timeout(PROVIDER_LIMIT, upstream.base(ForkTarget::default()));
     Some(newest.await.ok()?.ok()?.network_chain_id())
 }

@@ -9,6 +9,7 @@
 
 mod failover;
 
+use super::dumped_fork;
 use crate::{
     config::Config,
     node::{
@@ -69,16 +70,17 @@ impl InitialData {
         printer: &Printer,
     ) -> Result<Self, NodeError> {
         dumps.check()?;
+        dumped_fork::check_drop_fork(config, dumps)?;
+        let facts = forking::read(config)?;
         let is_first_start = !surveys.iter().any(DirSurvey::is_used);
         let path = dumps.to_load();
         let mut dump = None;
         if let Some(path) = path.clone().filter(|_| is_first_start) {
-            dump = match ReadDump::read(path, dumps, printer).await {
+            dump = match dumped_fork::read(path, config, facts.as_ref(), dumps, printer).await {
                 Err(error) if has_all_members => return Err(error.into()),
                 read => Some(read),
             };
         }
-        let facts = forking::read(config)?;
         if let (Some(Ok(read)), true) = (&dump, has_all_members) {
             forking::check_dump(config, facts.as_ref(), &read.dump)?;
         }
@@ -123,7 +125,9 @@ impl InitialData {
             let (None, Some(path)) = (&self.dump, &self.path) else {
                 break;
             };
-            self.dump = Some(ReadDump::read(path.clone(), dumps, printer).await);
+            let reading =
+                dumped_fork::read(path.clone(), config, self.facts.as_ref(), dumps, printer);
+            self.dump = Some(reading.await);
         }
         match self.try_initialize(initializer).await {
             Ok(true) => return Ok(false),
@@ -268,6 +272,11 @@ impl InitialData {
     /// Warns about the flags that have no effect on a chain that is not new, and applies the others.
     async fn continue_chain(&self, initializer: Initializer<'_>) -> Result<(), NodeError> {
         let printer = initializer.printer;
+        if initializer.config.files.drop_fork && initializer.backend.local().fork().is_some() {
+            return Err(NodeError::DropFork(
+                "the stored chain is a fork; start from its dump with another `--data-dir`",
+            ));
+        }
         if let Some(path) = &self.path
             && !initializer.dumps.is_own_state(path).await
         {

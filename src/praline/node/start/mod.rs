@@ -8,10 +8,11 @@
 //! Signals, the banner and the end of the process are the caller's.
 
 pub(super) mod chains;
+mod dumped_fork;
 mod dumped_rules;
 pub(super) mod earlier_meaning;
 mod exposure;
-mod fork_flags;
+pub(super) mod fork_flags;
 pub(super) mod genesis;
 mod identity;
 mod imitation;
@@ -28,6 +29,7 @@ use super::{
     dir::{
         self, data_dir::DataRoot, first_start::FirstStart, generated::store_keys, survey::DirSurvey,
     },
+    dump::recover_state,
     engine::{EngineThread, run_long},
     forking,
     listeners::{Listeners, PortChoice},
@@ -74,6 +76,16 @@ pub(crate) enum Members {
     },
 }
 
+impl Members {
+    /// Returns the location of the data, if this process runs all members.
+    fn root(&self) -> Option<&DataRoot> {
+        match self {
+            Self::All { root, .. } => Some(root),
+            Self::One { .. } => None,
+        }
+    }
+}
+
 /// Starts members, and returns when they serve clients. Dropping the future abandons the start: its progress is on
 /// disk, and the next start repeats an unfinished fork or load.
 pub(crate) async fn start(
@@ -82,6 +94,7 @@ pub(crate) async fn start(
     mnemonic: Mnemonic,
     printer: &Printer,
 ) -> Result<Nodes, NodeError> {
+    recover_state(&config.files, members.root(), printer).await?;
     refuse_exposure(&config, &members).await?;
     refuse_what_state_would_lose(&config, &members, mnemonic)?;
     let slots = open(&mut config, &members, printer).await?;
@@ -89,6 +102,7 @@ pub(crate) async fn start(
     let surveys = dirs
         .map(DirSurvey::of_locked)
         .collect::<Result<Vec<_>, _>>()?;
+    earlier_meaning::accept_chain_id_in_force(&mut config, &surveys)?;
     let (plan, root, mut phrase) = decide(config, members, mnemonic, &surveys)?;
     phrase.note_plan(&plan);
     let StartPlan {
@@ -96,7 +110,8 @@ pub(crate) async fn start(
         cluster,
         changes,
     } = plan;
-    let dumps = DumpFiles::of(&config, surveys.first().map(|survey| &*survey.path));
+    let first_dir = surveys.first().map(|survey| &*survey.path);
+    let dumps = DumpFiles::of(&config, root.as_ref(), first_dir);
     super::memory::start_measuring(slots.len());
     let initial_data =
         InitialData::read(&config, &dumps, &surveys, root.is_some(), printer).await?;
@@ -121,7 +136,7 @@ pub(crate) async fn start(
         networks: chains::networks(&config),
         chains_refusal: lost_by_state(&config, root.as_ref(), chains::NAMED_CHAINS)
             .map(|error| error.to_string()),
-        baseline_refusal: lost_by_state(&config, root.as_ref(), "a baseline")
+        baseline_refusal: lost_by_state(&config, root.as_ref(), chains::BASELINE)
             .map(|error| error.to_string()),
         output: Output::new(&config.display, printer),
         printer: printer.clone(),
@@ -201,15 +216,12 @@ async fn refuse_exposure(config: &Config, members: &Members) -> Result<(), NodeE
     exposure::check_member_keys(config, &surveys).await
 }
 
-/// Refuses what a dump cannot hold, if only the file of `--state` keeps the chain.
+/// Refuses what a dump cannot hold, if only a dump keeps the chain.
 fn refuse_what_state_would_lose(
     config: &Config,
     members: &Members,
     mnemonic: Mnemonic,
 ) -> Result<(), NodeError> {
-    let Members::All { root, .. } = members else {
-        return Ok(());
-    };
     let lost = if !config.chains.configured.is_empty() {
         chains::NAMED_CHAINS
     } else if mnemonic == Mnemonic::Random {
@@ -217,7 +229,7 @@ fn refuse_what_state_would_lose(
     } else {
         return Ok(());
     };
-    lost_by_state(config, Some(root), lost).map_or(Ok(()), Err)
+    lost_by_state(config, members.root(), lost).map_or(Ok(()), Err)
 }
 
 /// Returns the error for something that no dump holds, unless a directory keeps it.
@@ -226,8 +238,8 @@ fn lost_by_state(
     root: Option<&DataRoot>,
     lost: &'static str,
 ) -> Option<NodeError> {
-    let path = config.files.state.clone()?;
-    let is_only_place = matches!(root?, DataRoot::Memory | DataRoot::Temporary(_));
+    let path = DumpFiles::from(&config.files).written_back()?;
+    let is_only_place = !matches!(root?, DataRoot::Kept(_));
     is_only_place.then_some(NodeError::LostByState { path, lost })
 }
 

@@ -48,6 +48,8 @@ async fn dump_state(call: Call, historical: Option<bool>) -> RpcResult {
     // The dump is worth more than its traces, so they get half of the time.
     let mut for_traces = call.node.limits().clone();
     for_traces.run /= 2;
+    let is_main_chain = call.backend.chains().is_some();
+    let method = call.method;
     let work = move || {
         let chain = view.chain();
         if historical && blocks_max.value < Limit::NONE {
@@ -67,13 +69,16 @@ async fn dump_state(call: Call, historical: Option<bool>) -> RpcResult {
         let stopwatch = Deadline::new(host, &for_traces, Some(for_traces.run), cancel.clone());
         let options = dump::Options {
             historical_states: historical,
-            fork_flags: None,
+            ..dump::Options::default()
         };
         let written = dump::write_traced(&view, options, &stopwatch, &mut out)
             .and_then(|()| Ok(out.out.finish()?.bytes));
         match written {
             Ok(bytes) => {
                 let _memory = BUDGET.reserve(User::Responses, 2 * bytes.len())?;
+                if is_main_chain && let Some(warning) = dump::omissions(chain) {
+                    tracing::warn!("`{method}`: {warning}");
+                }
                 Ok(Json::data(bytes))
             }
             Err(DumpError::Write(error)) if error.kind() == io::ErrorKind::OutOfMemory => {
@@ -124,9 +129,19 @@ async fn load_state(call: Call, bytes: Bytes) -> RpcResult {
     let memory_limit = call.node.limits().dump_memory_bytes(call.group());
     let scratch = call.node.host.scratch();
     let work = move || read::read(&bytes, scratch, text_limit, memory_limit);
-    let dump = call.run(work).await?;
+    let mut dump = call.run(work).await?;
 
-    check_network(&dump, &*call.chain().await?)?;
+    if let Err(refusal) = check_network(&dump, &*call.chain().await?) {
+        // anvil takes the dump of any fork.
+        if !call.node.conventions.merges_dumps {
+            return Err(refusal);
+        }
+        dump.drop_fork();
+        tracing::warn!(
+            "`{}`: the dump is of another fork, and lacks the values that it never read",
+            call.method
+        );
+    }
     let had_snapshots = has_snapshots(&call.backend.local());
     if call.node.conventions.merges_dumps {
         merge_dump(&call.writer()?, &dump).await?;
@@ -161,8 +176,8 @@ fn check_network(dump: &Dump, chain: &Chain) -> Result<(), RpcError> {
     }
     Err(RpcError::invalid_params(format!(
         "the dump is of a fork of the network {}, and holds only the values that this fork has \
-         read; load it into a fork of that network, or start Praline with `--fork-offline \
-         --load-state FILE`",
+         read; load it into a fork of that network, or start Praline with `--load-state FILE` and \
+         either `--fork-offline` or `--drop-fork`, which takes the other values as zero",
         dumped.network_chain_id()
     )))
 }
