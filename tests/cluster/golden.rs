@@ -5,7 +5,7 @@
 //! names its sources: `0.1.0` is a build close to release 9bdc5ad, `0.2.0` an early build of that version, `7da27606` its
 //! release, `e1c40187` release 0.3.0, `b47044ed` release 0.4.0, `8b91eb54` release 0.5.0,
 //! `3da00ee5` release 0.6.0, `d78b8b50` release 0.7.0, `1f354880` release 0.8.0, `04101697`
-//! release 0.9.0, and `ebb68ebf` release 0.10.0.
+//! release 0.9.0, `ebb68ebf` release 0.10.0, and `ef0317a9` release 0.11.0.
 //!
 //! | archive | content |
 //! |---|---|
@@ -64,9 +64,9 @@ const RECIPIENT: &str = "0x00000000000000000000000000000000000000aa";
 const LOADED: &str = "0x00000000000000000000000000000000000010ad";
 const PAID: &str = "0x00000000000000000000000000000000bac00003";
 /// The versions whose data is kept, oldest first.
-const VERSIONS: [&str; 12] = [
+const VERSIONS: [&str; 13] = [
     "0.1.0", "5780f8d", "0.2.0", "7da27606", "e1c40187", "b47044ed", "8b91eb54", "3da00ee5",
-    "d78b8b50", "1f354880", "04101697", "ebb68ebf",
+    "d78b8b50", "1f354880", "04101697", "ebb68ebf", "ef0317a9",
 ];
 
 fn archive(version: &str, name: &str) -> PathBuf {
