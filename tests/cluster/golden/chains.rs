@@ -159,7 +159,8 @@ async fn an_upgraded_chain_that_has_only_the_earlier_default_no_longer_expires()
     node.ask("chain_create", json!([{"name": "usual"}])).await;
     node.ask("chain_create", json!([{"name": "own", "ttl": 604_800}]))
         .await;
-    assert_eq!(expiring(&mut node).await, ["own", "usual"]);
+    // Up to 0.10.0, which `PRALINE_OLD` may name, the usual chain expires too.
+    assert!(expiring(&mut node).await.contains(&json!("own")));
     node.stop().await;
 
     let mut node = Running::start(dir.path(), 1, &flags).await;

@@ -43,13 +43,13 @@ async fn a_member_counts_as_older_until_any_other_one_has_seen_its_upgrade() {
 
     // Only node2 sees the upgrade, and no write makes it ask.
     start(&mut cluster, [1, 2]).await;
-    assert!(eventually(async || stored().ends_with(r#""3":8}}"#)).await);
+    assert!(eventually(async || stored().ends_with(r#""3":9}}"#)).await);
     kill(&mut cluster, &[1, 2]).await;
     start(&mut cluster, [0, 1]).await;
     for node in &cluster.nodes[..2] {
         assert!(!waits_for_node3(node).await);
     }
-    assert_eq!(stored(), r#"{"members":{"1":8,"3":8}}"#);
+    assert_eq!(stored(), r#"{"members":{"1":9,"3":9}}"#);
 }
 
 #[tokio::test]

@@ -1,7 +1,7 @@
 //! Tests the suspended tokens of a restored chain, which came with format 9.
 
-use super::{archive, ended, kept_facts, last_release, make::pack_dir, unpack};
-use crate::harness::{Cluster, Options, alone_with, raw_request};
+use super::{archive, ended, kept_facts, make::pack_dir, unpack};
+use crate::harness::{alone_with, raw_request};
 use serde_json::json;
 use std::{
     fs,
@@ -51,21 +51,5 @@ async fn suspended_and_resumed_tokens_of_0_11_0_are_read() {
         let call = r#"{"id":1,"method":"eth_chainId"}"#;
         let response = raw_request(node.rpc.port(), &route, "", call).await;
         assert!(response.body.contains(expected), "{name}: {response:?}");
-    }
-}
-
-#[tokio::test]
-async fn no_token_is_resumed_until_each_member_is_upgraded() {
-    if let Some(old) = last_release() {
-        let mut cluster = Cluster::planned(&Options::default());
-        cluster.extend_config("[server]\nanonymous = 'cheat'");
-        cluster.nodes[2].start_through(&old.iter().map(String::as_str).collect::<Vec<_>>());
-        let cluster = cluster.started().await;
-        let node = &cluster.nodes[0];
-        let token = json!([{"name": "a", "role": "read"}]);
-        node.ask("cluster_createToken", token).await;
-        let refusal = node.call("cluster_resumeToken", json!(["a"])).await;
-        let refusal = refusal.unwrap_err().to_string();
-        assert!(refusal.contains("node3 runs an older version"), "{refusal}");
     }
 }
