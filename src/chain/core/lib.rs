@@ -103,8 +103,6 @@ pub struct Chain {
     sessions: session::Sessions,
     /// A cache that all versions and branches of the chain share. No result depends on it.
     slot_changes: Arc<block::SlotChangeCache>,
-    /// See [`Chain::blocks_since_transactions`]. It is not stored, and no entry depends on it.
-    last_busy_block: Option<u64>,
     kv_entries: kv::KvEntries,
     tokens: tokens::Tokens,
     startup: startup::Startup,
@@ -142,7 +140,7 @@ impl Chain {
         chain.appendix.chaos = chaos::Chaos::default();
         chain.drop_orphans();
         chain.drop_baseline();
-        chain.last_busy_block = None;
+        chain.appendix.last_busy_block = None;
         chain
     }
 
@@ -167,7 +165,6 @@ impl Chain {
             snapshots: cheats::snapshot::Snapshots::default(),
             sessions: session::Sessions::default(),
             slot_changes: Arc::default(),
-            last_busy_block: None,
             kv_entries: kv::KvEntries::default(),
             tokens: tokens::Tokens::default(),
             startup: startup::Startup::default(),

@@ -2,7 +2,7 @@
 //! draws such cases at random.
 
 use crate::harness::{
-    Cluster, Options, PATIENCE, Program, Running, eventually,
+    Cluster, Options, PATIENCE, Program, Running, alone_with, eventually,
     network::{DEV, FUNDED, HEIGHT, Network, STORE, stored, word},
     quantity, run,
 };
@@ -292,4 +292,19 @@ async fn finality_follows_a_changed_flag_and_otherwise_its_cheat() {
     let mut nodes = start(&[]).await;
     assert_eq!(finalized(&mut nodes).await, 30);
     nodes.stop().await;
+}
+
+#[tokio::test]
+async fn the_trailing_blocks_go_on_after_a_restart() {
+    let dir = tempfile::tempdir().unwrap();
+    let flags = ["--trailing-blocks=3"];
+    let (program, node) = alone_with(&[], dir.path(), &flags).await;
+    let transfer = json!([{"from": DEV[0], "to": DEV[1]}]);
+    node.ask("eth_sendTransaction", transfer).await;
+    // After a clean stop, no entry is applied again.
+    program.signal("TERM");
+    program.ended().await;
+
+    let (_program, node) = alone_with(&[], dir.path(), &flags).await;
+    assert!(eventually(async || node.head().await["number"] == "0x4").await);
 }

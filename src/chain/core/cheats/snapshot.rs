@@ -251,7 +251,7 @@ impl crate::Chain {
         self.pool.changed_price_bump = price_bump;
         self.drop_orphans();
         snapshot.next_block.restore(&mut self.settings);
-        self.last_busy_block = None;
+        self.appendix.last_busy_block = None;
         Ok(point)
     }
 

@@ -80,6 +80,10 @@ pub struct Appendix {
     /// The saved point to which clients return the chain.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) baseline: Option<Arc<crate::baseline::Baseline>>,
+    /// The newest block that was mined with transactions, unless the chain has gone back since. No
+    /// entry depends on it, so a member that drops it only mines no trailing blocks.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) last_busy_block: Option<u64>,
 }
 
 impl crate::Chain {

@@ -125,7 +125,7 @@ impl Chain {
             next.revert_horizon(point, history)?;
         }
         if changes.revert.is_some() {
-            next.last_busy_block = None;
+            next.appendix.last_busy_block = None;
         }
         changes.version = next.version;
         let answers = next.record_outcomes(entry, &outcome);
@@ -351,7 +351,7 @@ impl Chain {
     ) -> Result<(), StateError> {
         let block = &built.block;
         if !block.transactions.is_empty() && !built.imported && !self.lacks_replay() {
-            self.last_busy_block = Some(block.header.number);
+            self.appendix.last_busy_block = Some(block.header.number);
         }
         // The leader builds the blocks of an entry before there is one, and their times follow the clock, too.
         self.start_clock(proposed_at_ms);
@@ -383,9 +383,12 @@ impl Chain {
     }
 
     /// Returns how many blocks follow the newest one that was mined with transactions. It is `None`
-    /// if the chain has gone back since, or if this process has not seen such a block.
+    /// if the chain has gone back since.
     pub fn blocks_since_transactions(&self) -> Option<u64> {
-        self.head.header.number.checked_sub(self.last_busy_block?)
+        self.head
+            .header
+            .number
+            .checked_sub(self.appendix.last_busy_block?)
     }
 
     /// Makes a block that follows the head the new head, without changing the state.

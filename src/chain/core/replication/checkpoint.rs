@@ -339,7 +339,6 @@ impl Chain {
             snapshots: Snapshots::new(live, wire.next_snapshot),
             sessions,
             slot_changes: Arc::default(),
-            last_busy_block: None,
             tokens: wire.tokens,
             appendix: wire.appendix,
             kv_entries: values.into_iter().collect(),
