@@ -57,6 +57,8 @@ use tracing::Instrument as _;
 const RETRY_MS: u64 = 10;
 /// The interval at which a waiting write checks whether this node is cut off.
 const CONTACT_CHECK_MS: u64 = 100;
+/// The time without Raft's messages that confirms that this node is cut off.
+const RAFT_SILENCE: Duration = Duration::from_secs(1);
 
 /// The maximum size of a forwarded write, bytes. JSON uses two digits for each byte.
 const FORWARDED_BYTES_MAX: usize = 2 * MAX_ENTRY_BYTES + (64 << 10);
@@ -466,6 +468,13 @@ impl Router {
         view: LeaderView,
         left_ms: u64,
     ) -> Submitted {
+        let nowhere = Submitted::NotLeader {
+            leader: None,
+            may_happen: false,
+        };
+        if self.is_out_of_contact(view) {
+            return nowhere;
+        }
         if view.leads() {
             let submitted = self
                 .submissions
@@ -479,10 +488,6 @@ impl Router {
                 },
             };
         }
-        let nowhere = Submitted::NotLeader {
-            leader: None,
-            may_happen: false,
-        };
         let Some(leader) = view.leader.filter(|leader| *leader != self.log.id()) else {
             return nowhere;
         };
@@ -515,6 +520,17 @@ impl Router {
                 may_happen: true,
             },
         }
+    }
+
+    /// Returns whether a write has to wait for contact. Sending it would only make its outcome
+    /// unknown. Raft has to agree, so that lost pulses alone stop no write.
+    fn is_out_of_contact(&self, view: LeaderView) -> bool {
+        self.shared.is_cut_off()
+            && if view.leads() {
+                !self.log.quorum_is_fresh(RAFT_SILENCE)
+            } else {
+                self.log.leader_is_silent(RAFT_SILENCE)
+            }
     }
 
     /// Waits until another leader or none is known, or the term is over.

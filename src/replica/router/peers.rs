@@ -36,7 +36,7 @@ impl Router {
         };
         tracing::debug!(?request, "received a write from a peer");
         let view = self.log.view();
-        if !view.leads() {
+        if !view.leads() || self.is_out_of_contact(view) {
             return Submitted::NotLeader {
                 leader: view.leader.filter(|leader| *leader != self.log.id()),
                 may_happen: false,

@@ -1,13 +1,13 @@
-//! Tests the answers of a follower while the other members stand still. The clients' own retries
+//! Tests the answers of a member while the other members stand still. The clients' own retries
 //! are tested in `tests/clients/gateway/stalls.test.mjs`.
 
 use super::one_url::{http, request};
-use crate::harness::{Cluster, Options, quantity};
+use crate::harness::{Cluster, Options, eventually, quantity};
 use serde_json::{Value, json};
 use std::time::{Duration, Instant};
 
-fn signal_others(cluster: &mut Cluster, follower: usize, signal: &str) {
-    for other in [(follower + 1) % 3, (follower + 2) % 3] {
+fn signal_others(cluster: &mut Cluster, node: usize, signal: &str) {
+    for other in [(node + 1) % 3, (node + 2) % 3] {
         cluster.nodes[other].program().signal(signal);
     }
 }
@@ -70,4 +70,36 @@ async fn a_write_that_may_still_happen_waits_and_gets_no_answer_that_clients_rep
         .await;
     let mined = quantity(&cluster.agree().await["number"]) - before;
     assert!((1..=5).contains(&mined), "{mined}");
+}
+
+#[tokio::test]
+async fn a_node_that_knows_it_is_cut_off_sends_no_write() {
+    let mut cluster = Cluster::start(&Options {
+        cluster: "write_timeout_ms = 2000",
+        ..Options::for_elections()
+    })
+    .await;
+    for asks_leader in [true, false] {
+        let before = quantity(&cluster.agree().await["number"]);
+        let asked = if asks_leader {
+            cluster.leader().await
+        } else {
+            cluster.follower().await
+        };
+        signal_others(&mut cluster, asked, "STOP");
+        let node = &cluster.nodes[asked];
+        let is_cut_off = async || http(node, "/readyz", "", "").await.1.contains("no contact");
+        assert!(eventually(is_cut_off).await);
+
+        let (_, body) = http(node, "/", "", &request("evm_mine", &json!([]))).await;
+        let response: Value = serde_json::from_str(&body).unwrap();
+        assert_eq!(response["error"]["data"]["mayHappen"], false, "{response}");
+
+        signal_others(&mut cluster, asked, "CONT");
+        let write = json!([true]);
+        cluster.nodes[asked]
+            .call_until_leader("evm_setAutomine", write)
+            .await;
+        assert_eq!(quantity(&cluster.agree().await["number"]), before);
+    }
 }
