@@ -6,6 +6,7 @@
 use super::{
     Dump, DumpError,
     mined::{MinedOutline, MinedRecord},
+    quoting::{excerpt, reserve_parse},
     recorded::Encoder,
     spool::Place,
 };
@@ -299,8 +300,9 @@ pub(super) fn transaction(
     if parsed_json_bytes(json.get().as_bytes()) > TRANSACTION_BYTES_MAX {
         return Err(malformed("it has too many values".to_owned()));
     }
+    let _memory = reserve_parse(json.get().as_bytes())?;
     let mut json: Value =
-        serde_json::from_str(json.get()).map_err(|error| malformed(error.to_string()))?;
+        serde_json::from_str(json.get()).map_err(|error| malformed(excerpt(&error)))?;
     let impersonated = json.get("impersonated_sender");
     let impersonated = impersonated.and_then(|sender| Address::deserialize(sender).ok());
     let mut inner = match json.get_mut("transaction") {
@@ -324,8 +326,7 @@ pub(super) fn transaction(
         }
     }
     if inner["type"] == "0x7e" {
-        let deposit =
-            serde_json::from_value(inner).map_err(|error| malformed(error.to_string()))?;
+        let deposit = serde_json::from_value(inner).map_err(|error| malformed(excerpt(&error)))?;
         return Ok(SignedTransaction::of_deposit(&deposit, 0));
     }
     if inner["type"] == "0x0" && (inner["v"] == "0x0" || inner["v"] == "0x1") {
@@ -334,10 +335,10 @@ pub(super) fn transaction(
         inner["v"] = format!("{:#x}", to_eip155_value(inner["v"] == "0x1", chain_id)).into();
     }
     let envelope: Envelope =
-        serde_json::from_value(inner).map_err(|error| malformed(error.to_string()))?;
+        serde_json::from_value(inner).map_err(|error| malformed(excerpt(&error)))?;
     let bytes = envelope.encoded_2718();
     let envelope =
-        Envelope::decode_2718(&mut &bytes[..]).map_err(|error| malformed(error.to_string()))?;
+        Envelope::decode_2718(&mut &bytes[..]).map_err(|error| malformed(excerpt(&error)))?;
     // The envelope caches its hash: compute it before the value is shared.
     let _ = envelope.hash();
     // The oldest dumps name no sender, and their impersonated transactions have no signature either.

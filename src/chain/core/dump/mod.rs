@@ -36,6 +36,7 @@ mod marks;
 mod mined;
 mod numbers;
 mod plan;
+mod quoting;
 mod read;
 pub mod recorded;
 mod records;
@@ -87,7 +88,7 @@ const FORMAT_WITH_HASHES: u32 = 5;
 #[derive(Debug, thiserror::Error)]
 pub enum DumpError {
     /// The JSON is not a dump.
-    #[error("the dump cannot be read: {0}")]
+    #[error("the dump cannot be read: {}", quoting::excerpt(.0))]
     Json(#[from] serde_json::Error),
     /// The input has failed.
     #[error("the dump cannot be read: {0}")]

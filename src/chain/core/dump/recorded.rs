@@ -1,7 +1,7 @@
 //! The stored form of call traces, which a dump has for each transaction and a load keeps in the archive.
 //!
 //! *Invariant.* The calls of a [`Trace`] are in the order of their start. The first has depth 0, and each other one is
-//! at most one level deeper than the one before it.
+//! at most one level deeper than the one before it. None is deeper than the EVM allows.
 
 use crate::{
     archive::{Archive, StoreError},
@@ -14,6 +14,8 @@ use serde::{Deserialize, Serialize, de::value};
 
 /// The most bytes of a block's stored traces, which must fit into a log entry. Transactions beyond it have none.
 const BLOCK_BYTES_MAX: usize = 10 << 20;
+/// The depth of the call that fails because the EVM's stack of 1,024 inner calls is full.
+const DEPTH_MAX: usize = 1025;
 
 /// The calls of a transaction. Its fields are a stored format.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -126,8 +128,8 @@ struct OpenCall {
 }
 
 impl Trace {
-    /// Creates a trace, unless the depths are not those of a tree. Removes the logs that a failure has undone, and
-    /// gives the others their indices.
+    /// Creates a trace, unless the depths are not those of an execution. Removes the logs that a
+    /// failure has undone, and gives the others their indices.
     pub fn new(mut calls: Vec<Call>) -> Option<Self> {
         calls.first_mut()?.input = Bytes::new();
         let (mut open, mut next_log) = (Vec::<OpenCall>::new(), 0);
@@ -141,7 +143,7 @@ impl Trace {
         };
         for index in 0..calls.len() {
             let depth = calls[index].depth;
-            if depth > open.len() || (depth == 0 && index > 0) {
+            if depth > open.len().min(DEPTH_MAX) || (depth == 0 && index > 0) {
                 return None;
             }
             for mut ended in open.drain(depth..).rev() {
@@ -220,8 +222,10 @@ impl Encoder {
 /// Decodes the bytes of an [`Encoder`]. Returns `None` if they are of another block.
 pub fn decode(bytes: &[u8], block_hash: B256) -> Option<Vec<Option<Trace>>> {
     let traces: Vec<&[u8]> = postcard::from_bytes(bytes.strip_prefix(&block_hash[..])?).ok()?;
+    // Earlier versions have stored traces of any depth.
+    let is_possible = |trace: &Trace| trace.calls.iter().all(|call| call.depth <= DEPTH_MAX);
     let decoded = traces.iter().map(|trace| postcard::from_bytes(trace).ok());
-    Some(decoded.collect())
+    Some(decoded.map(|trace| trace.filter(is_possible)).collect())
 }
 
 /// Returns the trace that a dump has brought for each transaction of a block.

@@ -5,16 +5,13 @@
 
 use super::{
     Dump, DumpError, accounts::Slot, bytecode, marks::Marks, numbers::number, plan::PlanBuilder,
+    quoting::reserve_parse,
 };
 use crate::{
     command::load::{AccountChange, LoadStep, SLOTS_PER_CHANGE},
     state::State,
 };
 use alloy::primitives::{Address, B256, Bytes, U256};
-use praline_types::{
-    memory::{BUDGET, User},
-    parsed_json_bytes,
-};
 use serde::Deserialize;
 use serde_json::value::RawValue;
 use std::{collections::BTreeMap, mem::take, rc::Rc};
@@ -134,7 +131,7 @@ impl<'a, 'c> StepBuilder<'a, 'c> {
     /// Adds the changes since the last historical state, or the whole state if it is the first.
     /// `json` is the pair of a block's hash and its state.
     pub(super) fn add_historical_state(&mut self, json: &[u8]) -> Result<(), DumpError> {
-        let memory = BUDGET.reserve_small_objects(User::Dumps, parsed_json_bytes(json))?;
+        let memory = reserve_parse(json)?;
         let (_, state): (B256, HistoricalState) = serde_json::from_slice(json)?;
         drop(memory);
 

@@ -3,11 +3,11 @@
 //! `serde_json` parses a slice several times as fast as a reader, so each value gets a slice of a
 //! buffer that moves through the stream.
 
-use super::DumpError;
-use praline_types::{
-    memory::{BUDGET, User},
-    parsed_json_bytes,
+use super::{
+    DumpError,
+    quoting::{excerpt, reserve_parse},
 };
+use praline_types::memory::{BUDGET, User};
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::Deserializer;
 use std::io::Read;
@@ -91,7 +91,7 @@ impl<'a> JsonStream<'a> {
             }
         };
         let text = &self.buffer[self.parsed..][..length];
-        let _memory = BUDGET.reserve_small_objects(User::Dumps, parsed_json_bytes(text))?;
+        let _memory = reserve_parse(text)?;
         let value = serde_json::from_slice(text).map_err(|error| self.placed(&error))?;
         Ok((value, length))
     }
@@ -192,7 +192,7 @@ impl<'a> JsonStream<'a> {
 
     /// Gives an error in the next value its position in the whole text.
     fn placed(&self, error: &serde_json::Error) -> DumpError {
-        let message = error.to_string();
+        let message = excerpt(error);
         let problem = message.rsplit_once(" at line ");
         let problem = problem.map_or(&message[..], |(problem, _)| problem);
         self.malformed_at(problem, (error.line().max(1), error.column()))

@@ -1,7 +1,7 @@
 //! Finds what a user must know about a dump or a load: what is left out, other rules, and missing
 //! traces.
 
-use super::{Dump, Options, blocks::Canonical};
+use super::{Dump, Options, blocks::Canonical, quoting::excerpt};
 use crate::{
     Chain,
     block::EmptyRange,
@@ -122,7 +122,7 @@ impl Dump {
         let dumped = self.praline.as_ref()?.rules.iter();
         let differences = dumped.filter_map(|(flag, dumped)| {
             let own = own.get(flag).filter(|own| *own != dumped)?;
-            Some(format!("`--{flag}` was {dumped}, and is {own}"))
+            Some(format!("`--{flag}` was {}, and is {own}", excerpt(dumped)))
         });
         let differences: Vec<String> = differences.collect();
         (!differences.is_empty()).then(|| {

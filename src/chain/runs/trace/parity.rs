@@ -117,7 +117,9 @@ fn frames_of(
 ) -> Result<(Vec<LocalizedTransactionTrace>, usize), TraceError> {
     let inspector = TracingInspector::new(TracingInspectorConfig::default_parity());
     let (outcome, limited) = inspect(replay, block, index, inspector, limits)?;
-    let bytes = limited.bytes();
+    let bytes = limited.bytes() + paths_bytes(&limited.tracer);
+    let (limits, before) = limits;
+    limits.check(before + bytes)?;
     replay.commit(outcome);
     let info = TransactionInfo {
         hash: block.transactions.get(index).map(|tx| *tx.hash()),
@@ -216,7 +218,7 @@ fn results_of(
     let inspector = TracingInspector::new(TracingInspectorConfig::from_parity_config(types));
     let (limits, before) = limits;
     let (outcome, limited) = inspect(replay, block, index, inspector, (limits, before))?;
-    let bytes = limited.bytes() + diff_bytes(&outcome.state, types);
+    let bytes = limited.bytes() + paths_bytes(&limited.tracer) + diff_bytes(&outcome.state, types);
     limits.check(before + bytes)?;
     let inspector = limited.tracer;
     let (_, database) = replay.parts();
@@ -226,6 +228,16 @@ fn results_of(
         .map_err(|error| TraceError::State(error.0))?;
     replay.commit(outcome);
     Ok((results, bytes))
+}
+
+/// Returns the memory of a frame's path in the tree, which outweighs the rest of a deep frame.
+pub(super) const fn path_bytes(depth: usize) -> usize {
+    depth * size_of::<usize>()
+}
+
+fn paths_bytes(inspector: &TracingInspector) -> usize {
+    let nodes = inspector.traces().nodes().iter();
+    nodes.map(|node| path_bytes(node.trace.depth)).sum()
 }
 
 /// Returns the approximate memory of a state diff.
@@ -269,7 +281,7 @@ pub fn calls(
             return Err(error);
         }
         let outcome = outcome.map_err(failed)?;
-        bytes += limited.bytes() + diff_bytes(&outcome.state, types);
+        bytes += limited.bytes() + paths_bytes(&limited.tracer) + diff_bytes(&outcome.state, types);
         limits.check(bytes)?;
         if console::is_touched(&outcome.state) {
             (_, console) = executor.inspect(gas, console)?;

@@ -186,7 +186,7 @@ impl Tracer {
             }
             Self::FlatCall(mut recorder, options) => {
                 recorder.finish(result, context.transaction);
-                recorder.flat(options, context.position)?
+                recorder.flat(options, context.position, context.limits)?
             }
             Self::Prestate(options) => {
                 prestate::json(context.outcome, options, context.database, context.limits)?

@@ -2,6 +2,7 @@
 //!
 //! `PRALINE_LARGEST_SEED` chooses other requests, and `PRALINE_LARGEST_ROUNDS` sets their number.
 
+mod damaged_dumps;
 mod inputs;
 mod known_cases;
 mod other_sources;

@@ -1,6 +1,7 @@
 //! Writes the JSON of `flatCallTracer`: the frames in order, each with its path in the tree, in Parity's form.
 
 use super::{CallRecorder, Frame};
+use crate::trace::{TraceError, TraceLimits};
 use alloy::primitives::{Address, B256, Bytes, U64, U256};
 use serde::Serialize;
 
@@ -88,7 +89,8 @@ impl CallRecorder {
         &self,
         options: FlatCallTracerOptions,
         position: TransactionPosition,
-    ) -> Result<String, serde_json::Error> {
+        limits: TraceLimits<'_>,
+    ) -> Result<String, TraceError> {
         let mut out = String::from("[");
         let mut address = Vec::new();
         let Some(top) = self.frames.first() else {
@@ -102,6 +104,8 @@ impl CallRecorder {
                 *next += 1;
                 out.push(',');
                 self.write(&mut out, child, &address, options, position)?;
+                // Each frame repeats its path, so deep calls take far more than their records.
+                limits.check(out.len())?;
                 open.push((self.shown(child, options), 0));
             } else {
                 open.pop();

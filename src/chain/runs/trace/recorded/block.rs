@@ -4,7 +4,7 @@ use super::super::{
     TraceError, TraceLimits, TracerOptions,
     calls::{CallRecorder, CallTracerOptions, TransactionPosition},
     geth::list_of_block,
-    parity::{TraceTypes, rewards},
+    parity::{TraceTypes, path_bytes, rewards},
     tracer::gas_members,
 };
 use alloy::{
@@ -36,7 +36,7 @@ use revm_inspectors::tracing::{
 };
 use std::collections::HashMap;
 
-/// The approximate memory of a frame in a response, without its input and output, bytes.
+/// The approximate memory of a frame in a response, without its path, input and output, bytes.
 const FRAME_BYTES: usize = 256;
 
 /// A block with the traces that a dump has brought. Its methods mirror the functions that execute a block.
@@ -142,7 +142,7 @@ impl<'a> RecordedBlock<'a> {
                 transaction_hash: Some(*self.block.transactions[index].hash()),
                 transaction_index: index as u64,
             };
-            recorder.flat(*options, position)?
+            recorder.flat(*options, position, limits)?
         } else {
             let quoted = |gas| format!(r#""{gas:#x}""#);
             recorder.tree(&gas_members(trace.gas_by_kind, quoted))?
@@ -170,7 +170,9 @@ impl<'a> RecordedBlock<'a> {
         limits: TraceLimits<'_>,
     ) -> Result<(ParityTraceBuilder, Bytes), TraceError> {
         let trace = self.trace(index, limits)?;
-        let size = |call: &Call| FRAME_BYTES + call.input.len() + call.output.len();
+        let size = |call: &Call| {
+            FRAME_BYTES + path_bytes(call.depth) + call.input.len() + call.output.len()
+        };
         *bytes += trace.calls.iter().map(size).sum::<usize>();
         limits.check(*bytes)?;
         let output = trace.calls.first().map(|top| top.output.clone());
