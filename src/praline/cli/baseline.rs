@@ -5,8 +5,14 @@ use super::{
     client::{RequestError, call},
     flags::BaselineAction,
     start,
+    target::blocks_text,
 };
-use crate::{api::Baseline, telemetry::Printer};
+use crate::{
+    api::{Baseline, ChainInfo},
+    telemetry::Printer,
+};
+use alloy::primitives::U64;
+use praline_chain::secrets::hide;
 use serde::Deserialize;
 use serde_json::json;
 
@@ -45,7 +51,7 @@ async fn ask(action: &BaselineAction, printer: &Printer) -> Result<(), BaselineE
             json!([{"replace": replace}]),
             "Saved",
         ),
-        BaselineAction::Restore { node } => (node, "baseline_restore", json!([]), "Restored"),
+        BaselineAction::Restore { node } => return restore(&node.url, printer).await,
         BaselineAction::Drop { node } => (node, "baseline_drop", json!([]), "Dropped"),
     };
     let names: Vec<String> = call(&node.url, method, params).await?;
@@ -55,16 +61,46 @@ async fn ask(action: &BaselineAction, printer: &Printer) -> Result<(), BaselineE
         format!("{verb} the baseline of {}", names.join(", "))
     });
     printer.json(&json!({"chains": names}));
-    if matches!(action, BaselineAction::Restore { .. }) {
-        let all: Option<Baselines> = call(&node.url, "baseline_get", json!([])).await?;
-        for OfChain { name, .. } in all.into_iter().flat_map(|all| all.chains) {
-            if !names.contains(&name) {
-                printer.warning(&format!(
-                    "the chain `{name}` has no baseline, so it stays as it is"
-                ));
-            }
+    Ok(())
+}
+
+async fn restore(url: &str, printer: &Printer) -> Result<(), BaselineError> {
+    // A token may reach only one of these.
+    let own_head = call::<U64>(url, "eth_blockNumber", json!([])).await.ok();
+    let listed = call::<Vec<ChainInfo>>(url, "chain_list", json!([])).await;
+    let listed = listed.unwrap_or_default();
+    let names: Vec<String> = call(url, "baseline_restore", json!([])).await?;
+    let shown_url = hide(url);
+    printer.text(format!(
+        "Restored the baseline of {} at {shown_url}",
+        names.join(", ")
+    ));
+
+    let all: Option<Baselines> = call(url, "baseline_get", json!([])).await?;
+    let chains = all.map_or_default(|all| all.chains);
+    let mut removed = Vec::new();
+    for (index, OfChain { name, baseline }) in chains.iter().enumerate() {
+        let Some(baseline) = baseline else {
+            printer.warning(&format!(
+                "the chain `{name}` has no baseline, so it stays as it is"
+            ));
+            continue;
+        };
+        let head = match own_head {
+            Some(head) if index == 0 => Some(head.to()),
+            _ => (listed.iter().find(|chain| chain.name == *name)).map(|chain| chain.block_number),
+        };
+        let first = baseline.block_number + 1;
+        let blocks = head.map_or_else(
+            || format!("the blocks from {first} on"),
+            |last| blocks_text(first, last),
+        );
+        printer.text(format!("  {name}: removed {blocks}"));
+        if head.is_none_or(|last| last >= first) {
+            removed.push(json!({"name": name, "first": first, "last": head}));
         }
     }
+    printer.json(&json!({"chains": names, "url": shown_url, "removedBlocks": removed}));
     Ok(())
 }
 

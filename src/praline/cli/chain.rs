@@ -5,6 +5,7 @@ use super::{
     client::{RequestError, call},
     flags::ChainAction,
     start, table,
+    target::blocks_text,
 };
 use crate::{
     api::{ChainInfo, CreatedChain},
@@ -62,17 +63,37 @@ async fn ask(action: &ChainAction, printer: &Printer) -> Result<(), RequestError
                 printer.json(&serde_json::to_value(chain).unwrap_or(Value::Null));
             }
         }
-        ChainAction::Delete { name, node } => {
-            let deleted: bool = call(&node.url, "chain_delete", json!([name])).await?;
-            let name = praline_chain::secrets::hide(name);
-            printer.text(if deleted {
-                format!("Deleted the chain `{name}`")
-            } else {
-                format!("There is no chain `{name}`")
-            });
-            printer.json(&json!({"name": name, "deleted": deleted}));
-        }
+        ChainAction::Delete { name, node } => delete(name, &node.url, printer).await?,
     }
+    Ok(())
+}
+
+async fn delete(name: &str, url: &str, printer: &Printer) -> Result<(), RequestError> {
+    // The list fails if a chain is damaged, and such a chain must be deletable.
+    let listed = call::<Vec<ChainInfo>>(url, "chain_list", json!([])).await;
+    let listed = listed.unwrap_or_default();
+    let deleted: bool = call(url, "chain_delete", json!([name])).await?;
+
+    let chain = listed.iter().find(|chain| deleted && chain.name == name);
+    let blocks = chain.map(|chain| {
+        let first = chain.fork_block.map_or(0, |number| number + 1);
+        (first, chain.block_number)
+    });
+    let [name, url] = [name, url].map(praline_chain::secrets::hide);
+    printer.text(if deleted {
+        let blocks = blocks.map_or_else(
+            || "all its blocks".to_owned(),
+            |(first, last)| blocks_text(first, last),
+        );
+        format!("Deleted the chain `{name}` at {url}, with {blocks}")
+    } else {
+        format!("There is no chain `{name}` at {url}")
+    });
+    let removed = blocks.filter(|(first, last)| first <= last);
+    let removed = removed.map(|(first, last)| json!({"name": name, "first": first, "last": last}));
+    printer.json(&json!({
+        "name": name, "deleted": deleted, "url": url, "removedBlocks": removed.as_slice(),
+    }));
     Ok(())
 }
 

@@ -47,6 +47,7 @@ mod snapshot;
 mod start;
 mod status;
 mod table;
+mod target;
 mod tips;
 mod token;
 mod trace;
@@ -90,6 +91,8 @@ enum CliError {
     Health(#[from] health::HealthError),
     #[error(transparent)]
     Request(#[from] client::RequestError),
+    #[error(transparent)]
+    Target(#[from] target::TwoTargets),
     #[error(transparent)]
     Snapshot(#[from] snapshot::SnapshotError),
     #[error(transparent)]

@@ -7,10 +7,12 @@ use super::{
     },
     start,
     status::{configured_members, request_status},
+    target::{self, Target},
 };
 
 /// Gives a command the node that `--url` names, or else a member of the config.
 pub(super) fn choose_node(command: &mut Command) -> Result<(), CliError> {
+    let removes_from = removes_blocks_of(command);
     let Some(node) = node_of(command) else {
         return Ok(());
     };
@@ -21,8 +23,22 @@ pub(super) fn choose_node(command: &mut Command) -> Result<(), CliError> {
     let members = configured_members(&node.config)?;
     start::block_on(async {
         node.url = first_working(members).await;
-        Ok::<_, CliError>(())
+        match removes_from {
+            // Whoever names a config has chosen its cluster.
+            Some(target) if node.config.path.is_none() => target::check(&node.url, target).await,
+            _ => Ok(()),
+        }
     })
+}
+
+/// Returns what a command's URL stands for, if the command removes blocks.
+fn removes_blocks_of(command: &Command) -> Option<Target> {
+    match command {
+        Command::Baseline(BaselineAction::Restore { .. }) => Some(Target::Chain),
+        Command::Fork(ForkAction::Refresh(flags)) if !flags.dry_run => Some(Target::Chain),
+        Command::Chain(ChainAction::Delete { .. }) => Some(Target::Cluster),
+        _ => None,
+    }
 }
 
 /// Returns the URL of the first member that works. Without one, the command reports the error of

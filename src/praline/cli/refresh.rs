@@ -5,6 +5,7 @@ use super::{
     client::{RequestError, call},
     flags::RefreshFlags,
     start, table,
+    target::blocks_text,
 };
 use crate::telemetry::Printer;
 use serde::{Deserialize, Serialize};
@@ -48,26 +49,32 @@ pub(super) fn run(flags: &RefreshFlags, printer: &Printer) -> Result<(), CliErro
         let url = &flags.node.url;
         let options = json!({"forking": {"blockNumber": flags.block}, "keepChanges": true, "dryRun": flags.dry_run});
         let report: Report = call(url, "anvil_reset", json!([options])).await?;
-        printer.text(text(&report));
-        printer.json(&json!(report));
+        let url = praline_chain::secrets::hide(url);
+        printer.text(text(&report, &url));
+        let mut json = json!(report);
+        json["url"] = url.into();
+        printer.json(&json);
         Ok::<_, RequestError>(())
     })
 }
 
-fn text(report: &Report) -> String {
+fn text(report: &Report, url: &str) -> String {
     let [moved, kept, gone] = if report.dry_run {
         ["would move", "Would be kept", "Would be removed"]
     } else {
         ["has moved", "Kept", "Gone"]
     };
     let mut text = format!(
-        "The fork {moved} from block {} to block {}.\n{kept}: the changes of {} accounts, with {} slots.\n\
-         {gone}: {} local blocks with their receipts and logs, {} pooled transactions, and all snapshots. Indexers must begin again.",
+        "The fork at {url} {moved} from block {} to block {}.\n{kept}: the changes of {} accounts, with {} slots.\n\
+         {gone}: {} with receipts and logs, {} pooled transactions, and all snapshots. Indexers must begin again.",
         report.from_block,
         report.to_block,
         report.kept_accounts,
         report.kept_slots,
-        report.dropped_blocks,
+        blocks_text(
+            report.from_block + 1,
+            report.from_block + report.dropped_blocks
+        ),
         report.dropped_transactions
     );
     text.extend(notes(report));

@@ -10,4 +10,5 @@ mod newcomer;
 mod node_bindings;
 mod operator;
 mod printed_blocks;
+mod targets;
 mod terminal;
