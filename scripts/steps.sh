@@ -103,7 +103,7 @@ step clients-on-branch       turns   shared           170 "$clients pip"        
 step recipes                 turns   shared           120 "$clients pytest recipes-install retry" test_folder tests/recipes
 step measured                turns   shared           150 "$projects vyper retry"           test_files measured/{test,builds.test}.mjs
 step month                   turns   shared            25 'build'                           scripts/bench.sh --month --short
-step month-loops             weekly  shared           500 'build'                           as_one_test scripts/bench.sh --month --loops
+step month-loops             weekly  shared           800 'build'                           as_one_test scripts/bench.sh --month --loops
 step clients-on-one          weekly  shared           200 "$clients pip retry"              test_clients one
 step clients-on-two-of-three weekly  shared           200 "$clients pip"                    test_clients two-of-three
 step clients-on-three-in-one weekly  shared            60 "$clients pip"                    test_clients three-in-one ethers

@@ -43,6 +43,20 @@ const LOOPS = [
     },
   },
   {
+    name: 'restores of a baseline, each after a new contract and ten transactions',
+    rounds: 2000,
+    judged: ['chain.redb', 'memory'],
+    async begin(node) {
+      const fill = () => node.call('eth_sendTransaction', { from: SENDER, to: CONTRACT, gas: '0x800000' });
+      await node.call('baseline_save');
+      return async (round) => {
+        await node.call('anvil_setCode', CONTRACT, `${FILLING}00${word(round)}`);
+        for (let sent = 0; sent < 10; sent += 1) await fill();
+        await node.call('baseline_restore');
+      };
+    },
+  },
+  {
     name: 'updates of one mock',
     rounds: 10_000,
     judged: ['chain.redb', 'memory'],
