@@ -74,6 +74,11 @@ impl Applier {
         };
         let entry = &envelope.entry;
         self.check_history(entry)?;
+        if let Some(Extension::Joint(joint)) = &envelope.extension
+            && joint.term != at.term
+        {
+            return Ok(chain.skip());
+        }
 
         let is_same_chain = entry.base == chain.position() && is_replicated_whole(&chain);
         let mut applied = match computed {
@@ -126,24 +131,29 @@ impl Applier {
             (Some(Extension::Catalogue(change)), Some(chains)) => {
                 chains.follow(change, at.index).map_err(fatal)?;
             }
+            (Some(Extension::Joint(joint)), Some(chains)) => {
+                block_in_place(|| chains.apply_parts(&self.shared, joint, at))?;
+            }
             _ => {}
         }
         Ok(())
     }
 
     /// Applies an entry of a named chain. Only one with an effect counts, so that a repeated entry changes nothing.
+    /// Returns whether it has had one.
     pub(super) fn apply_named(
         &mut self,
         payload: &Payload,
         term: Term,
-    ) -> Result<(), ApplicationError> {
+    ) -> Result<bool, ApplicationError> {
         let index = self.stored.position.map_or(0, |last| last.index) + 1;
         let at = LogPosition { term, index };
         let applied = self.run(payload, at)?;
         if applied.skipped {
-            return Ok(());
+            return Ok(false);
         }
-        self.publish(applied, Some(payload), at, &[])
+        self.publish(applied, Some(payload), at, &[])?;
+        Ok(true)
     }
 
     /// Checks that the entry's leader had the same chain as this node. An entry that was built on another chain is
@@ -404,11 +414,11 @@ fn removal_events(
     removed: Option<Vec<Arc<BlockRecord>>>,
     removes_pruned: bool,
 ) -> impl Iterator<Item = ChainEvent> + use<> {
-    // Of the entries that remove blocks, only a revert to a snapshot has this outcome.
+    // Of the entries that remove blocks, only a return to a snapshot or a baseline has these outcomes.
     let hides_logs = chain.habits().reverts_silently
         && answers
             .iter()
-            .any(|(_, outcome)| *outcome == Outcome::Flag(true));
+            .any(|(_, outcome)| matches!(outcome, Outcome::Flag(true) | Outcome::Flags(_)));
     let removed = match removed {
         Some(removed) if removed.is_empty() => None,
         Some(removed) if hides_logs => Some(ChainEvent::Removed(

@@ -1,6 +1,5 @@
 #![allow(clippy::unwrap_used)]
 
-mod baselines;
 mod branch_limits;
 mod branches;
 mod chaos;

@@ -240,6 +240,8 @@ pub(super) struct ClusterConfig {
     /// Whether clients use named chains, too.
     pub(super) has_chains: bool,
     pub(super) has_baselines: bool,
+    /// Whether nodes may lose power between the flushes of two chains, after a change of baselines.
+    pub(super) cuts_flushes: bool,
 }
 
 /// Returns three nodes with a fast network and fast disks.
@@ -272,6 +274,7 @@ impl Default for ClusterConfig {
             kept_seconds: None,
             has_chains: false,
             has_baselines: false,
+            cuts_flushes: false,
         }
     }
 }

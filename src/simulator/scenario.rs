@@ -100,7 +100,7 @@ pub(super) async fn scenario(plan: RunPlan, ended: Rc<RefCell<Option<Cluster>>>)
         executor::spawn(chains.clone().run(cluster.clone()));
     }
     if plan.config.has_baselines {
-        executor::spawn(baselines::run(cluster.clone()));
+        executor::spawn(baselines::run(cluster.clone(), plan.config.cuts_flushes));
     }
     for (at, step) in &plan.steps {
         Timer::at(begin + *at).await;

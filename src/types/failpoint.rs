@@ -111,8 +111,10 @@ pub enum Failpoint {
     OpenAfterDeletion,
     /// Lets pruning drop the outcome of a write while a repeat of it may still be on its way.
     OutcomesDroppedEarly,
-    /// Answers the restore of several baselines before the second chain is restored.
-    AnsweredBeforeSecondRestore,
+    /// Lets a named chain take other writes while its part of a joint entry is on its way.
+    ChainMovesAfterItsPart,
+    /// Takes a joint entry for applied if one of its chains has stored its part.
+    JointEntryReplayedOnce,
 }
 
 /// Returns whether the failpoint is enabled.

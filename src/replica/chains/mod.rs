@@ -5,15 +5,16 @@
 //! index. A chain that nobody uses is *asleep*: it is only in the store.
 //!
 //! ```text
-//! set       the chains in memory; what the main chain's applier and flush do to them
-//! set/room  keeps them within the budgets of memory and disk
-//! named     one of them
-//! ledger    what each chain costs
-//! log       a chain's view of the cluster's log
-//! create    adds a chain, fills it, and publishes its name
-//! upkeep    lets chains sleep, and ends them
-//! expiry    when an unused chain ends
-//! network   a chain's view of its upstream network
+//! set          the chains in memory; what the main chain's catalogue and flush do to them
+//! set/entries  passes the log's entries on to them
+//! set/room     keeps them within the budgets of memory and disk
+//! named        one of them
+//! ledger       what each chain costs
+//! log          a chain's view of the cluster's log
+//! create       adds a chain, fills it, and publishes its name
+//! upkeep       lets chains sleep, and ends them
+//! expiry       when an unused chain ends
+//! network      a chain's view of its upstream network
 //! ```
 //!
 //! *Invariant.* The main chain's stored checkpoint is never ahead of a named chain, because a restart begins there. A
@@ -60,7 +61,8 @@ pub(crate) use {expiry::SteadyClock, log::cluster_id_of};
 
 /// The time for which a request waits until another chain can sleep. Most chains are held only for one request.
 const ROOM_WAIT_MS: u64 = 2_000;
-const ROOM_PAUSE: Duration = Duration::from_millis(20);
+/// The pause before a request looks again for room, or for a chain that is being created.
+const RETRY_PAUSE: Duration = Duration::from_millis(20);
 
 /// The sums over the named chains of a member.
 #[derive(Clone, Copy, Debug)]
@@ -209,7 +211,7 @@ impl Chains {
         {
             return Ok(HeldChain::new(&chain));
         }
-        let (number, listing) = self.find(name)?;
+        let (number, listing) = self.find_once_created(name).await?;
         let chain = self.wake(number, name).await?;
         chain.touch();
         // Earlier reads may have filled its caches.
@@ -276,6 +278,41 @@ impl Chains {
         }
     }
 
+    /// Finds a chain, and gives one of the config as much time to appear as a write has.
+    async fn find_once_created(&self, name: &str) -> Result<(u64, Arc<Listing>), ChainError> {
+        let environment = &self.main.0.environment;
+        let mut end_ms = None;
+        loop {
+            let found = self.find(name);
+            if !matches!(found, Err(ChainError::Pending(_))) {
+                return found;
+            }
+            let now_ms = environment.monotonic_ms();
+            if now_ms >= *end_ms.get_or_insert(now_ms.saturating_add(self.main.0.config.timeout_ms))
+            {
+                return found;
+            }
+            environment.sleep(RETRY_PAUSE).await;
+        }
+    }
+
+    /// Says whether this member's readiness waits for a chain of its config.
+    pub fn set_awaited(&self, name: &str, is_awaited: bool) {
+        let mut awaited = self.set.awaited.lock();
+        if is_awaited {
+            awaited.insert(name.to_owned());
+        } else {
+            awaited.remove(name);
+        }
+    }
+
+    /// Returns an awaited chain that does not exist yet.
+    pub fn awaited(&self) -> Option<String> {
+        let main = self.main.local();
+        let is_missing = |name: &&String| main.catalogue().find(name).is_none();
+        self.set.awaited.lock().iter().find(is_missing).cloned()
+    }
+
     async fn wake(&self, number: u64, name: &str) -> Result<HeldChain, ChainError> {
         let (shared, environment) = (&self.main.0.shared, &*self.main.0.environment);
         let need = if self.settings().configured.contains_key(name) {
@@ -300,7 +337,7 @@ impl Chains {
                     self.set.memory_shortage()
                 )));
             }
-            environment.sleep(ROOM_PAUSE).await;
+            environment.sleep(RETRY_PAUSE).await;
         }
     }
 
@@ -442,7 +479,8 @@ impl Chains {
         };
         let replicas = chains.iter().map(replica).collect::<Result<Vec<_>, _>>()?;
         loop {
-            // While the main chain cannot publish, the applier changes one named chain at most.
+            // While the main chain cannot publish, the applier changes one named chain at most,
+            // unless it is within a joint entry.
             if let Some(held) = self.main.0.shared.publishing.try_lock() {
                 let point = |replica: &Replica| {
                     if replica.0.shared.chains.is_some() {
@@ -451,7 +489,9 @@ impl Chains {
                         replica.try_point()
                     }
                 };
-                if let Some(points) = replicas.iter().map(point).collect::<Result<_, _>>()? {
+                if let Some(points) = replicas.iter().map(point).collect::<Result<_, _>>()?
+                    && !self.set.is_within_joint_entry(&self.main.0.shared)
+                {
                     return Ok(points);
                 }
             }

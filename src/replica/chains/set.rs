@@ -3,6 +3,7 @@
 //! *Invariants.* A chain is in memory once at most. It leaves the memory only when the store has all its entries, or
 //! with the checkpoint that lacks the chain.
 
+mod entries;
 mod room;
 
 use super::{
@@ -29,14 +30,14 @@ use praline_chain::{
     catalogue::{Catalogue, CatalogueChange, Listing, MAIN},
     spec::ChainSpec,
 };
-use praline_consensus::{Application as _, ApplicationError};
+use praline_consensus::Application as _;
 use praline_types::{
-    LogIndex, Payload, Term,
+    LogIndex,
     failpoint::{self, Failpoint},
     task::block_in_place,
 };
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     sync::{
         Arc, OnceLock, Weak,
         atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
@@ -94,11 +95,15 @@ pub(crate) struct ChainSet {
     running: OnceLock<Weak<Inner>>,
     /// Held while an entry of any chain is applied.
     pub(crate) applying: Mutex<()>,
+    /// The index of the newest joint entry whose parts the applier has begun to pass on.
+    pub(super) joint_index: AtomicU64,
     pub(super) clock: Arc<SteadyClock>,
     host: OnceLock<Weak<dyn ChainHost>>,
     /// Wakes the upkeep.
     pub(crate) changed: Notify,
     pub(super) ledger: Arc<Ledger>,
+    /// The chains of this member's config that it is trying to create for the first time.
+    pub(super) awaited: Mutex<BTreeSet<String>>,
     /// The budget of memory for the chains.
     pub(super) memory_bytes_max: AtomicU64,
 }
@@ -113,10 +118,12 @@ impl ChainSet {
             state: Mutex::default(),
             running: OnceLock::new(),
             applying: Mutex::default(),
+            joint_index: AtomicU64::new(0),
             clock: Arc::default(),
             host: OnceLock::new(),
             changed: Notify::new(),
             ledger: Arc::default(),
+            awaited: Mutex::default(),
             memory_bytes_max: u64::MAX.into(),
         })
     }
@@ -377,54 +384,6 @@ impl ChainSet {
             drop(state);
             block_in_place(|| chain.store.close());
             self.close(chain, "has fallen asleep; try again");
-        }
-    }
-
-    /// Applies an entry of a named chain. That of a deleted chain changes nothing.
-    pub(crate) fn apply(
-        &self,
-        main: &Shared,
-        (number, entry): (u64, Bytes),
-        term: Term,
-    ) -> Result<(), ApplicationError> {
-        loop {
-            let found = self.peek(number).map_or_else(
-                || {
-                    block_in_place(|| {
-                        Ok::<_, StartError>(self.open_always(main, number)?.as_deref().cloned())
-                    })
-                },
-                |chain| Ok(Some(chain)),
-            );
-            let failed = |error: &dyn std::fmt::Display| {
-                let head = main.head();
-                let name = head
-                    .catalogue()
-                    .get(number)
-                    .map_or("", |listing| &listing.name);
-                ApplicationError(format!("the chain `{name}`: {error}"))
-            };
-            let Some(chain) = found.map_err(|error| failed(&error))? else {
-                return Ok(());
-            };
-            let mut applier = chain.applier.lock();
-            // It may have fallen asleep meanwhile.
-            if !chain.store.is_closed() {
-                chain.marks.has_entries.store(true, Relaxed);
-                let newest_request = || chain.shared.head().sessions().newest();
-                let before = newest_request();
-                applier
-                    .apply_named(&Payload(entry), term)
-                    .map_err(|error| failed(&error))?;
-                // A client's write through another member is a use, and an interval block is none.
-                if newest_request() != before {
-                    self.ledger.touch(number);
-                }
-                chain.measure_state();
-                drop(applier);
-                self.trim(Some(number));
-                return Ok(());
-            }
         }
     }
 

@@ -4,6 +4,7 @@
 //! ending goes through [`Committer::refuse`], so a lost leadership means the same for every write.
 
 mod chaos;
+mod joint;
 mod waiting;
 
 use super::{
@@ -180,6 +181,7 @@ impl Committer {
         };
         let result = AssertUnwindSafe(work).catch_unwind().await;
         self.notes.end_task();
+        self.release_parts().await;
 
         let refusal = match result {
             Ok(ended) => ended.err().unwrap_or(Refusal::Unavailable),
@@ -242,6 +244,7 @@ impl Committer {
             Need::FewerInFlight(count) => self.wait_for_fewer_than(count).await,
             Need::Entry(extension) => self.propose((*extension).into()).await?,
             Need::Cheat(cheat) => self.propose(Body::Cheat(*cheat).into()).await?,
+            Need::Parts(change, named) => self.gather_parts(change, named).await?,
         }
         Ok(())
     }
@@ -341,6 +344,12 @@ impl Committer {
                 envelope: Arc::clone(&envelope),
                 computed,
             });
+        }
+        if let Some(sender) = self.take_part_sender(&envelope.entry) {
+            // The other chains need room for their parts, too.
+            drop(share);
+            Box::pin(self.hand_to_main(&envelope.entry, payload, sender)).await;
+            return Ok(());
         }
         self.hand_to_log(&envelope.entry, payload, share);
 

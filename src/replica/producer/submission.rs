@@ -6,7 +6,7 @@ use super::refusals::Refusals;
 use crate::message::Submitted;
 use futures::channel::oneshot;
 use praline_chain::{Rejection, command::Command, session::Anchor};
-use praline_types::RequestId;
+use praline_types::{Payload, RequestId, Term};
 use std::sync::{Arc, Weak};
 use tokio::sync::mpsc;
 
@@ -20,6 +20,30 @@ pub(super) struct Submission {
     pub(super) anchor: Option<Anchor>,
     pub(super) command: Arc<Command>,
     pub(super) reply: Reply,
+    /// Takes the write's entry in place of the log, if that is a part of a joint entry.
+    pub(super) part: Option<PartSender>,
+}
+
+pub(super) type PartSender = oneshot::Sender<Part>;
+
+/// A named chain's part of a joint entry.
+pub(super) struct Part {
+    /// The term in which the chain's producer has planned it.
+    pub(super) term: Term,
+    pub(super) payload: Payload,
+    /// Whether the write has found something to do.
+    pub(super) has_effect: bool,
+    /// The chain's producer waits until this is dropped.
+    pub(super) _pause: oneshot::Sender<()>,
+}
+
+/// All parts of a joint entry.
+pub(super) struct Gathered {
+    pub(super) term: Term,
+    /// Each part follows the number of its chain.
+    pub(super) parts: Vec<(u64, Part)>,
+    /// Keeps the chains in memory, because a chain that wakes again gets a new producer.
+    pub(super) _awake: Box<dyn Send + Sync>,
 }
 
 /// The channel for the response to a write.
@@ -57,6 +81,7 @@ struct Queued {
     anchor: Option<Anchor>,
     command: Weak<Command>,
     reply: Reply,
+    part: Option<PartSender>,
 }
 
 impl Queued {
@@ -67,6 +92,7 @@ impl Queued {
             request: self.request,
             anchor: self.anchor,
             reply: self.reply,
+            part: self.part,
         })
     }
 }
@@ -121,6 +147,29 @@ impl Submissions {
         anchor: Option<Anchor>,
         command: Arc<Command>,
     ) -> Submitted {
+        self.enqueue(request, anchor, command, None).await
+    }
+
+    /// Lets this producer plan a write as its part of a joint entry. The error is its refusal.
+    pub(super) async fn ask_for_part(
+        self,
+        request: RequestId,
+        command: Command,
+    ) -> Result<Part, Submitted> {
+        let (sender, part) = oneshot::channel();
+        let command = Arc::new(command);
+        // A write that has become a part gets no response, which ends this wait as well.
+        let response = self.enqueue(request, None, command, Some(sender)).await;
+        part.await.map_err(|_canceled| response)
+    }
+
+    async fn enqueue(
+        &self,
+        request: RequestId,
+        anchor: Option<Anchor>,
+        command: Arc<Command>,
+        part: Option<PartSender>,
+    ) -> Submitted {
         let (sender, receiver) = oneshot::channel();
         let reply = Reply {
             request,
@@ -133,6 +182,7 @@ impl Submissions {
             anchor,
             command: Arc::downgrade(&command),
             reply,
+            part,
         };
         if self.queue.try_send(queued).is_err() {
             return Submitted::NotLeader {

@@ -68,10 +68,7 @@ async fn they_follow_the_last_transaction_one_a_second_whoever_leads() {
 
 #[tokio::test(start_paused = true)]
 async fn going_back_cancels_the_rest() {
-    let save = BaselineChange::Save {
-        replaces: false,
-        is_along: false,
-    };
+    let save = BaselineChange::save(false);
     for (point, back) in [
         (
             Write::Cheat(Cheat::Snapshot).into(),

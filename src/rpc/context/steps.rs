@@ -24,9 +24,6 @@ pub(crate) const WITH_SEVERAL_WRITES: &[&str] = &[
     // A new chain is forked or loaded first. Other clients find it only once it is complete.
     "chain_create",
     // Each chain has its own entries, so other clients can see that only some have changed.
-    "baseline_drop",
-    "baseline_restore",
-    "baseline_save",
     "chain_increaseTime",
 ];
 

@@ -16,11 +16,11 @@ use crate::{
         params::{Argument, Fields, Input},
     },
 };
-use praline_chain::{baseline::BaselineChange, catalogue::MAIN};
-use praline_replica::{
-    api::Backend,
-    baselines::{Stopped, change_all},
+use praline_chain::{
+    baseline::{BaselineChange, BaselinePoint},
+    catalogue::MAIN,
 };
+use praline_replica::baselines;
 use serde_json::json;
 use std::sync::Arc;
 
@@ -47,11 +47,8 @@ impl Argument for SaveOptions {
 }
 
 async fn save(call: Call, options: Option<SaveOptions>) -> RpcResult {
-    let save = BaselineChange::Save {
-        replaces: options.unwrap_or_default().replaces,
-        is_along: false,
-    };
-    change(&call, save).await
+    let replaces = options.unwrap_or_default().replaces;
+    change(&call, BaselineChange::save(replaces)).await
 }
 
 async fn restore(call: Call) -> RpcResult {
@@ -65,34 +62,30 @@ async fn drop_baseline(call: Call) -> RpcResult {
 /// Returns the names of the chains that the change has affected.
 async fn change(call: &Call, change: BaselineChange) -> RpcResult {
     let covered = covered(call).await?;
-    let writers = (covered.iter())
-        .map(|chain| call.writer_of(Arc::clone(&chain.backend)))
-        .collect::<Result<Vec<_>, _>>()?;
-    let named: Vec<_> = (covered.iter().zip(&writers))
-        .map(|(chain, writer)| (name_of(chain), writer as &dyn Backend))
-        .collect();
-    match change_all(&named, change).await {
-        Ok(names) => Ok(Json::raw(json!(names).to_string())),
-        Err(Stopped { at, error, changed }) => {
-            let mut error = RpcError::from(error);
-            if at != name_of(call) {
-                error = error.noting(&format!("this concerns the chain `{at}`"));
-            }
-            if !changed.is_empty() {
-                let names = changed.join(", ");
-                error = error.noting(&format!("{names} changed, so repeat the call"));
-            }
-            Err(error)
-        }
-    }
+    let backend = match &covered[..] {
+        [only] => &only.backend,
+        _ => &call.backend,
+    };
+    let writer = call.writer_of(Arc::clone(backend))?;
+    let names: Vec<_> = covered.iter().map(|chain| name_of(chain)).collect();
+    let affected = baselines::change(&writer, &names, change).await?;
+    Ok(Json::raw(json!(affected).to_string()))
 }
 
-/// Returns `null` if the first chain has no baseline.
+/// Returns `null` if a restore would find no baseline.
 async fn get(call: Call) -> RpcResult {
     let covered = covered(&call).await?;
-    let mut all = Vec::new();
-    for chain in &covered {
-        all.push((name_of(chain), chain.chain().await?.baseline()));
+    let mut all = read_all(&covered).await?;
+    // A change of all chains may have come between two of these reads.
+    while covered.len() > 1
+        && let again = read_all(&covered).await?
+        && again != all
+    {
+        all = again;
+    }
+    if all.first().is_some_and(|(name, _)| *name != name_of(&call)) {
+        // A token for some chains never reaches the main chain. One with a baseline stands in.
+        all.sort_by_key(|(_, point)| point.is_none());
     }
     let Some(&(_, Some(first))) = all.first() else {
         return Ok(Json::null());
@@ -111,6 +104,14 @@ async fn get(call: Call) -> RpcResult {
             }
         });
     }))
+}
+
+async fn read_all(chains: &[Arc<Context>]) -> Result<Vec<(&str, Option<BaselinePoint>)>, RpcError> {
+    let mut all = Vec::new();
+    for chain in chains {
+        all.push((name_of(chain), chain.chain().await?.baseline()));
+    }
+    Ok(all)
 }
 
 fn name_of(chain: &Context) -> &str {
@@ -134,10 +135,8 @@ async fn covered(call: &Call) -> Result<Vec<Arc<Context>>, RpcError> {
             }
         }
     }
-    if own.is_err() && !configured.is_empty() {
-        // A token for some chains never reaches the main chain. One with a baseline stands in.
-        configured.sort_by_key(|chain| chain.backend.local().baseline().is_none());
-    } else {
+    // A token for some chains never reaches the main chain.
+    if own.is_ok() || configured.is_empty() {
         configured.insert(0, own?);
     }
     Ok(configured)

@@ -127,6 +127,7 @@ impl ClusterConfig {
             kept_seconds: None,
             has_chains: false,
             has_baselines: false,
+            cuts_flushes: conditions.has(Condition::PowerLossInWrite),
         }
     }
 }

@@ -29,6 +29,16 @@ fn a_cluster_runs_named_chains() {
 }
 
 #[test]
+fn restores_of_known_deployments_are_checked() {
+    let checked = (WITH_BASELINES..WITH_BASELINES + 3).map(|seed| {
+        let report = run(&settings(seed, "none,+power-loss-in-write"));
+        assert_eq!(report.violation, None, "{report}");
+        report.faults.get("restored deployment").copied()
+    });
+    assert!(checked.flatten().sum::<u64>() > 0);
+}
+
+#[test]
 fn a_chain_outlives_a_bad_read_and_closes_during_a_proposal() {
     for seed in [16, 124] {
         let report = run(&Settings::new(FIRST_SEED_WITH_CHAINS + seed, STEPS));
@@ -69,6 +79,15 @@ fn a_deleted_chain_that_is_served_under_its_name() {
 }
 
 #[test]
-fn a_restore_that_answers_before_the_second_chain_is_restored() {
-    find(Failpoint::AnsweredBeforeSecondRestore, "", WITH_BASELINES);
+fn a_chain_that_takes_a_write_before_its_part_of_a_joint_entry() {
+    find(Failpoint::ChainMovesAfterItsPart, "none", WITH_BASELINES);
+}
+
+#[test]
+fn a_joint_entry_that_is_not_completed_after_a_kill_between_two_flushes() {
+    find(
+        Failpoint::JointEntryReplayedOnce,
+        "none,+power-loss-in-write",
+        WITH_BASELINES,
+    );
 }

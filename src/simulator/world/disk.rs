@@ -38,6 +38,8 @@ struct Inode {
 pub(crate) struct DiskFaults {
     /// The number of operations until the power fails.
     pub(crate) power_fails_in: Option<u64>,
+    /// The same, counted in writes of the chain's store.
+    pub(crate) power_fails_in_store_writes: Option<u64>,
     /// Whether writes fail for lack of space.
     pub(crate) full: bool,
     /// The share of reads that fail, in thousandths.
@@ -189,6 +191,10 @@ impl Disk {
 
     /// Begins a write of the chain's store; returns whether its caller gets a result.
     pub(crate) fn write_allowed(&self, owner: Owner) -> io::Result<bool> {
+        self.set_faults(|faults| match faults.power_fails_in_store_writes.take() {
+            Some(0) => faults.power_fails_in = Some(0),
+            left => faults.power_fails_in_store_writes = left.map(|left| left - 1),
+        });
         self.begin(owner, Kind::Write)
     }
 

@@ -1,5 +1,7 @@
 //! Tests baselines: what one call covers, what is refused, and what they survive.
 
+mod together;
+
 use super::{at, at_port, deploy, height, refusal, slot, storing};
 use crate::harness::{
     Cluster, Connection, Node, Options, Running, assert_refused,
@@ -205,6 +207,23 @@ async fn nothing_else_removes_the_baseline_of_a_fork() {
 
     ask(chain, "baseline_drop").await;
     assert_eq!(chain.ask("evm_revert", json!([older])).await, true);
+}
+
+#[tokio::test]
+async fn hardhat_reset_respects_it_whichever_node_is_imitated() {
+    for flags in [&[][..], &["--like=hardhat"], &["--like=anvil"]] {
+        let dir = tempfile::tempdir().unwrap();
+        let node = Running::start(dir.path(), 1, flags).await;
+        let chain = &mut at_port(node.port, "/").await;
+        ask(chain, "evm_mine").await;
+        ask(chain, "baseline_save").await;
+        for params in [json!([]), json!([{}]), json!([{"forking": {}}])] {
+            let refused = refusal(chain, "hardhat_reset", params).await;
+            assert!(refused.contains("baseline_drop"), "{flags:?}: {refused}");
+        }
+        assert_eq!(ask(chain, "baseline_get").await["blockNumber"], 1);
+        assert_eq!(height(chain).await, 1);
+    }
 }
 
 #[tokio::test]

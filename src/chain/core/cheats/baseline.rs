@@ -27,14 +27,30 @@ pub enum BaselineChange {
     Save {
         /// Whether it may replace any earlier baseline.
         replaces: bool,
-        /// Whether the chain is saved along with the main chain. That may replace an earlier
-        /// baseline of the same sort, which an interrupted call has left.
+        /// Only version 0.11.0 sets this. It is stored, and decides nothing.
         is_along: bool,
     },
     /// Returns to the baseline, and keeps it.
     Restore,
     /// Removes the baseline, if there is one.
     Drop,
+}
+
+impl BaselineChange {
+    /// Returns a save, which may replace an earlier baseline or not.
+    pub const fn save(replaces: bool) -> Self {
+        Self::Save {
+            replaces,
+            is_along: false,
+        }
+    }
+}
+
+/// Returns the refusal of a restore that finds no baseline.
+pub fn no_baseline() -> Rejection {
+    let reason =
+        "the chain has no baseline; save one with `baseline_save` or `praline baseline save`";
+    Rejection::InvalidValue(reason.to_owned())
 }
 
 /// What clients see of a baseline.
@@ -57,6 +73,7 @@ pub(crate) struct Baseline {
     /// The key of its snapshot.
     snapshot: u64,
     saved_at_ms: u64,
+    /// Version 0.11.0 needs this field in the checkpoints that it receives.
     is_along: bool,
     settings: SavedSettings,
     /// The accounts that the config has gained since the save, with their balances.
@@ -136,24 +153,17 @@ impl Chain {
 
     /// Checks that a change fits the baseline that the chain has, or lacks.
     pub fn check_baseline(&self, change: BaselineChange) -> Result<(), Rejection> {
-        let was_along = (self.appendix.baseline.as_ref()).is_some_and(|it| it.is_along);
-        let reason = match (change, self.baseline()) {
-            (BaselineChange::Restore, None) => {
-                "the chain has no baseline; save one with `baseline_save` or `praline baseline save`"
-                    .to_owned()
-            }
-            (BaselineChange::Save { replaces, is_along }, Some(point))
-                if !(replaces || (is_along && was_along)) =>
-            {
-                format!(
+        match (change, self.baseline()) {
+            (BaselineChange::Restore, None) => Err(no_baseline()),
+            (BaselineChange::Save { replaces, .. }, Some(point)) if !replaces => {
+                Err(Rejection::InvalidValue(format!(
                     "the chain already has a baseline, at block {}; to save over it, pass \
                      `{{\"replace\": true}}` or `--replace`",
                     point.number
-                )
+                )))
             }
-            _ => return Ok(()),
-        };
-        Err(Rejection::InvalidValue(reason))
+            _ => Ok(()),
+        }
     }
 
     /// Refuses a command that would remove the baseline.

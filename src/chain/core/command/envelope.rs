@@ -3,7 +3,7 @@
 //! [`Write`](super::Write), [`Body`] and [`Cheat`] never grow. A new kind of entry is a variant of
 //! [`Extension`], which is logged in an [`Envelope`].
 
-use super::{Body, Cheat, CodecError, Entry, Intent, RuledCommand};
+use super::{Body, Cheat, CodecError, Entry, Intent, JointEntry, RuledCommand};
 use crate::{
     Applied, ApplyError, BlockRules, Chain, Rejection,
     appendix::identity::Identity,
@@ -119,6 +119,16 @@ pub enum Extension {
     ResumeToken(String),
     /// Saves, restores or drops the baseline.
     Baseline(BaselineChange),
+    /// Asks the main chain to change the baselines of several chains. The leader makes a
+    /// [`Self::Joint`] of it, so no entry has this variant.
+    Baselines {
+        /// What happens to each of them.
+        change: BaselineChange,
+        /// Their names, which may include that of the main chain.
+        chains: Vec<String>,
+    },
+    /// Changes several chains at once. Only the leader makes this entry.
+    Joint(JointEntry),
 }
 
 /// The payload of a log entry. Without an extension it has exactly the bytes of its [`Entry`].
@@ -237,6 +247,8 @@ impl Chain {
             | Extension::Ruled(_)
             | Extension::Replacements(_)
             | Extension::AdoptHabits(..)
+            | Extension::Baselines { .. }
+            | Extension::Joint(_)
             | Extension::KeepEarlierTime(_) => Ok(()),
         }
     }
@@ -292,7 +304,9 @@ impl Chain {
             | Extension::Notice(_)
             | Extension::Intent(_)
             | Extension::Ruled(_)
-            | Extension::Memo(_) => {}
+            | Extension::Memo(_)
+            | Extension::Baselines { .. }
+            | Extension::Joint(JointEntry { main: None, .. }) => {}
             Extension::Replacements(transactions) => {
                 admitted.extend(chain.replace_pooled(transactions)?);
             }
@@ -337,7 +351,10 @@ impl Chain {
             Extension::ResumeToken(name) => {
                 Arc::make_mut(&mut chain.appendix.suspended_tokens).remove(name);
             }
-            Extension::Baseline(change) => chain.apply_baseline(*change, history, changes)?,
+            Extension::Baseline(change)
+            | Extension::Joint(JointEntry {
+                main: Some(change), ..
+            }) => chain.apply_baseline(*change, history, changes)?,
             Extension::LoadsKeepSnapshots => chain.appendix.loads_keep_snapshots = true,
             Extension::SeparateSnapshots => chain.appendix.separate_snapshots = true,
             Extension::DropSnapshots { first, last } => chain.drop_snapshots(*first, *last),

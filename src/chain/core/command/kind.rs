@@ -122,6 +122,7 @@ impl Command {
 /// The start of a row for a kind that every admitted member knows.
 const KNOWN: Kind = Kind::new(NONE);
 const BASELINE: Kind = Kind::since(8, "keep a baseline").long();
+const BASELINES: Kind = Kind::since(9, "change the baselines of several chains").long();
 
 impl Extension {
     pub(super) fn kind(&self) -> Kind {
@@ -162,6 +163,11 @@ impl Extension {
             Self::ResumeToken(_) => Kind::since(8, "resume a token"),
             Self::Baseline(BaselineChange::Save { .. }) => BASELINE.adds(),
             Self::Baseline(BaselineChange::Restore | BaselineChange::Drop) => BASELINE.frees(),
+            Self::Baselines { change, .. } => match change {
+                BaselineChange::Save { .. } => BASELINES.adds(),
+                BaselineChange::Restore | BaselineChange::Drop => BASELINES.frees(),
+            },
+            Self::Joint(_) => BASELINES.leaders_own(),
         }
     }
 }

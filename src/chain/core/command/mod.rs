@@ -8,6 +8,7 @@ mod conditions;
 mod envelope;
 mod fork;
 mod intent;
+mod joint;
 mod kind;
 pub mod load;
 pub(crate) mod origin;
@@ -39,6 +40,7 @@ use std::sync::Arc;
 pub use codec::CodecError;
 pub use envelope::{Envelope, Extension};
 pub use fork::{ForkBase, ForkPoint, LiveNetwork};
+pub use joint::JointEntry;
 pub use protocol::Requirement;
 pub use start::{SettingsChange, StartStep};
 pub use {
@@ -430,6 +432,8 @@ pub enum Outcome {
         /// The index of the log entry that stored it.
         index: u64,
     },
+    /// A yes or no for each of several chains.
+    Flags(Vec<bool>),
 }
 
 /// The outcome of a client's request, as its log entry carries it.

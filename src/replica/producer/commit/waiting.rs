@@ -159,6 +159,7 @@ impl Committer {
     }
 
     fn finished(&mut self, result: &Result<(), ProposeError>) {
+        self.notes.has_committed |= result.is_ok();
         if result.is_err() && !keeps_stale_tip() {
             self.tip = None;
         }

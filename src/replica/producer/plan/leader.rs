@@ -5,7 +5,10 @@ use crate::{
     environment::Environment,
     log::ReplicatedLog,
     pace::Pace,
-    producer::{drafts::Drafts, submission::Submission},
+    producer::{
+        drafts::Drafts,
+        submission::{Gathered, Submission},
+    },
     shared::Shared,
 };
 use praline_chain::{
@@ -57,6 +60,10 @@ pub(in crate::producer) struct Notes {
     pub(in crate::producer) chaos_keys: Vec<FactKey>,
     /// The number of times that delayed transactions were released into the pool.
     pub(in crate::producer) releases: u64,
+    /// Whether an entry of this producer has been committed.
+    pub(in crate::producer) has_committed: bool,
+    /// The parts of the running task's joint entry.
+    pub(in crate::producer) gathered: Option<Gathered>,
 }
 
 impl<'a> Leader<'a> {
@@ -92,6 +99,12 @@ impl<'a> Leader<'a> {
     pub(super) fn is_canceled(&self, request: &RequestId) -> bool {
         let submission = self.requests.get(request);
         submission.is_some_and(|submission| submission.reply.is_canceled())
+    }
+
+    /// Returns whether a request's entry is to become a part of a joint entry.
+    pub(super) fn is_part(&self, request: &RequestId) -> bool {
+        let submission = self.requests.get(request);
+        submission.is_some_and(|submission| submission.part.is_some())
     }
 
     /// Returns whether the chain allows for clients that remember an earlier one.
@@ -158,6 +171,8 @@ impl Notes {
             stopped_clock_ms: None,
             chaos_keys: Vec::new(),
             releases: 0,
+            has_committed: false,
+            gathered: None,
         }
     }
 

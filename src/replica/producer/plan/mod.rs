@@ -7,6 +7,7 @@
 //! and the node that received the write fetches them and sends it again.
 
 mod admission;
+mod baselines;
 mod block_rules;
 pub(super) mod chaos;
 mod cheats;
@@ -19,6 +20,7 @@ mod steps;
 
 use praline_chain::{
     BuiltBlock, Rejection, RewindError,
+    baseline::BaselineChange,
     command::{Answer, Body, Cheat, Command, Extension, Outcome, Write},
 };
 use praline_types::RequestId;
@@ -86,6 +88,8 @@ pub(super) enum Need {
     Entry(Box<Extension>),
     /// The chain has an entry with this cheat.
     Cheat(Box<Cheat>),
+    /// The named chains with these numbers and names have planned their parts of a joint entry.
+    Parts(BaselineChange, Vec<(u64, String)>),
 }
 
 /// Returns the task for a command. Its entries answer `request`, which is either the client's

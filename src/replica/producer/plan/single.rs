@@ -1,10 +1,9 @@
 //! Plans the commands that take one entry.
 
 use super::block_rules::adopt_block_rules;
-use super::{Decision, Leader, Proposal, Refusal, Task, chaos, cheats, rewind};
+use super::{Decision, Leader, Proposal, Refusal, Task, baselines, chaos, cheats, rewind};
 use praline_chain::{
     Chain, ForkBase, Rejection,
-    baseline::BaselineChange,
     catalogue::CatalogueChange,
     chaos::ChaosStep,
     command::{Action, Body, Cheat, Command, Extension, Outcome, StartStep, Write},
@@ -64,7 +63,12 @@ fn plan(leader: &mut Leader<'_>, request: RequestId, command: &Command) -> Plann
     leader.chain.check_keeps_baseline(&command.action)?;
     let write = match &command.action {
         Action::Write(write) => write,
-        Action::Extension(Extension::Baseline(change)) => return baseline(leader, *change),
+        Action::Extension(Extension::Baseline(change)) => {
+            return baselines::of_one(leader, request, *change);
+        }
+        Action::Extension(Extension::Baselines { change, chains }) => {
+            return baselines::of_several(leader, *change, chains);
+        }
         Action::Extension(Extension::Chaos(ChaosStep::Send { url, write, blocks })) => {
             return chaos::delay(leader, *url, write, command.rules(), *blocks);
         }
@@ -126,33 +130,6 @@ fn extension(leader: &Leader<'_>, extension: &Extension) -> Planned {
         _ => Outcome::Done,
     };
     Ok((extension.clone().into(), Some(outcome)))
-}
-
-/// The outcome says whether the change has found something to do.
-fn baseline(leader: &mut Leader<'_>, change: BaselineChange) -> Planned {
-    let Leader { chain, node, .. } = *leader;
-    chain.check_baseline(change)?;
-    match change {
-        BaselineChange::Save { .. } => {
-            if let Some(reason) = &node.baseline_refusal
-                && node.shared.branch.is_none()
-            {
-                return Err(Refusal::invalid(reason));
-            }
-            chain.check_snapshot_room(node.limits.snapshot_pool_bytes)?;
-        }
-        BaselineChange::Restore => {
-            adopt_block_rules(leader, &[])?;
-            if chain.has_pruned_baseline() {
-                leader.history()?;
-            }
-            leader.notes.next_interval_ms = None;
-        }
-        BaselineChange::Drop => {}
-    }
-    let has_effect = change != BaselineChange::Drop || chain.baseline().is_some();
-    let proposal = Extension::Baseline(change).into();
-    Ok((proposal, Some(Outcome::Flag(has_effect))))
 }
 
 /// Refuses the fork or the dump of a start if it could remove other writes.

@@ -33,6 +33,10 @@ const OF_THE_CLUSTER: &[&str] = &[
     "raft_removePeer",
 ];
 
+/// A scene begins as a branch, so it has no baseline. `tests/cluster/chains/baselines.rs` repeats
+/// this method, the simulator races it, and `variants.txt` pins the bytes of which its ids are made.
+const NEEDS_BASELINE: &str = "baseline_restore";
+
 /// The methods whose first sample meets every other sample.
 const PARTNERS: [&str; 3] = ["eth_sendTransaction", "evm_mine", "evm_revert"];
 
@@ -92,7 +96,7 @@ fn each_writing_method_has_a_sample_or_is_listed() {
     let listed = WITH_SEVERAL_WRITES.iter().chain(OF_THE_CLUSTER).copied();
     assert_eq!(
         writing.collect::<BTreeSet<_>>(),
-        sampled.chain(listed).collect()
+        sampled.chain(listed).chain([NEEDS_BASELINE]).collect()
     );
 }
 

@@ -5,7 +5,7 @@
 //! and never changes a line.
 
 use super::{
-    Sample, samples,
+    NEEDS_BASELINE, Sample, samples,
     scene::{Scene, Setup},
 };
 use crate::endpoint::registry;
@@ -22,8 +22,6 @@ const OF_NAMED_CHAINS: &[&str] = &["chain_create", "chain_increaseTime"];
 /// Samples of the writing methods that meet no other call in the pairs.
 const FURTHER_SAMPLES: &[Sample] = &[
     ("anvil_loadState", r#"["$DUMP"]"#),
-    ("baseline_drop", "[]"),
-    ("baseline_save", "[]"),
     ("cluster_createToken", r#"[{"name": "ci", "role": "read"}]"#),
     ("cluster_forgetContracts", "[]"),
     ("cluster_publish", r#"[{"contracts": []}]"#),
@@ -32,10 +30,6 @@ const FURTHER_SAMPLES: &[Sample] = &[
         r#"[{"from": "$PAYER", "calls": [{"to": "$EMPTY"}, {"to": "$EMPTY"}]}]"#,
     ),
 ];
-
-/// A scene begins as a branch, so it has no baseline. `tests/cluster/chains/baselines.rs` repeats
-/// this method, and `variants.txt` pins the bytes from which its ids follow.
-const OF_BASELINES: &str = "baseline_restore";
 
 /// The methods that cannot happen twice whatever their ids are, because the first attempt has
 /// removed their subject or has reached their goal.
@@ -82,7 +76,7 @@ async fn each_writing_method_keeps_its_request_ids() {
     for method in writing
         .map(|method| method.names[0])
         .filter(|name| !NEVER_TWICE.contains(name) && !OF_NAMED_CHAINS.contains(name))
-        .filter(|name| *name != OF_BASELINES)
+        .filter(|name| *name != NEEDS_BASELINE)
     {
         let recorded = golden
             .lines()

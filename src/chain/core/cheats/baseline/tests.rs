@@ -8,10 +8,7 @@ use crate::{
 };
 use alloy::primitives::{Bytes, TxKind};
 
-const SAVE: BaselineChange = BaselineChange::Save {
-    replaces: false,
-    is_along: false,
-};
+const SAVE: BaselineChange = BaselineChange::save(false);
 const STRANGER: Address = Address::repeat_byte(0x51);
 
 fn change(node: &mut TestNode, change: BaselineChange) {
