@@ -8,6 +8,7 @@ mod budgets;
 mod durability;
 mod foreign_ids;
 mod guarantees;
+mod readiness;
 mod refresh;
 pub(crate) mod settings;
 mod storage;

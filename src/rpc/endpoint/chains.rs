@@ -58,6 +58,7 @@ impl From<ChainError> for RpcError {
     fn from(error: ChainError) -> Self {
         match error {
             ChainError::Write(error) => error.into(),
+            ChainError::Pending(_) => Self::stalled(error.to_string()),
             _ => Self::server(error.to_string()),
         }
     }

@@ -429,6 +429,15 @@ impl RpcError {
         Self::with_data(code, message, data).because(Cause::Unavailable { may_happen })
     }
 
+    /// Returns the error of a call that has done nothing, and may succeed in a moment.
+    pub(crate) fn stalled(message: String) -> Self {
+        let fault = Unavailable {
+            retry_after_ms: 1_000,
+            ..Unavailable::default()
+        };
+        Self::unavailable(&fault).reworded(LIMIT_EXCEEDED, message)
+    }
+
     /// Returns whether the write may still happen, if the cluster did not respond.
     pub(crate) fn may_happen(&self) -> Option<bool> {
         match self.cause.as_deref()? {

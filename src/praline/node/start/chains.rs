@@ -185,7 +185,10 @@ pub(super) async fn create(
             printer: printer.clone(),
         });
     if is_alone {
-        chains.for_each(|creation| drop(tokio::spawn(creation.until_done())));
+        for creation in chains {
+            creation.set_awaited(true);
+            tokio::spawn(creation.until_done());
+        }
     } else if chains.len() > 0 {
         let _notice = Notice::start(printer, "Creating the named chains".to_owned());
         try_join_all(chains.map(|creation| async move { creation.run().await })).await?;
@@ -242,12 +245,21 @@ impl Creation {
     async fn until_done(self) {
         let mut known = String::new();
         while let Err(error) = self.run().await {
+            // A fork whose network is down must not keep clients from the other chains.
+            self.set_awaited(false);
             if std::mem::replace(&mut known, error.to_string()) != known {
                 self.printer.warning(&format!(
                     "{known}; trying again, and another member may create it"
                 ));
             }
             tokio::time::sleep(FAILURE_PAUSE).await;
+        }
+        self.set_awaited(false);
+    }
+
+    fn set_awaited(&self, is_awaited: bool) {
+        if let Some(chains) = self.replica.chains() {
+            chains.set_awaited(&self.name, is_awaited);
         }
     }
 }

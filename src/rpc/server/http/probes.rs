@@ -31,7 +31,7 @@ const OPENMETRICS: HeaderValue =
 const READY_LAG_MAX: u64 = 100;
 
 /// Reports whether the node can serve reads and writes: it must have a majority, a leader, few
-/// entries left to apply, memory, and no injected fault.
+/// entries left to apply, the chains of its config, memory, and no injected fault.
 pub(super) fn ready(shared: &Shared, query: Option<&str>) -> Response<Parts> {
     let context = shared.main();
     let status = context.backend.status();
@@ -66,7 +66,11 @@ pub(super) fn ready(shared: &Shared, query: Option<&str>) -> Response<Parts> {
             .filter(|_| query != Some(WITHOUT_MEMORY))?;
         Some(format!("writes are blocked, because {shortage}"))
     };
-    match problem.or_else(shortage) {
+    let creation = || {
+        let name = context.backend.chains()?.awaited()?;
+        Some(format!("the chain `{name}` is being created"))
+    };
+    match problem.or_else(creation).or_else(shortage) {
         Some(problem) => plain(
             StatusCode::SERVICE_UNAVAILABLE,
             format!("{problem}\n").into(),
