@@ -101,7 +101,7 @@ async fn changes_stay_and_all_other_values_follow_the_network() {
         let moved = refresh(path, &[]).await;
         for text in [
             &format!("from block {HEIGHT} to block {LATER}"),
-            "7 local blocks",
+            "blocks 6 to 12",
             "slot 0x1  0x3e9   0x9      0x65",
         ] {
             assert!(

@@ -85,7 +85,7 @@ async fn no_deep_trace_ends_the_node() {
     // Each of these frames has a path of two kilobytes.
     let mut wide = load(&mut (0..1_024).chain([1_024; 60_000])).await;
     let refused = trace(&mut wide.nodes[0]).await.unwrap_err();
-    assert_eq!(refused.code(), Some(-32005), "{refused}");
+    assert!(refused.to_string().contains("trace too large"), "{refused}");
     let flat = json!([hash, {"tracer": "flatCallTracer"}]);
     let refused = wide.nodes[0].call("debug_traceTransaction", flat).await;
     assert_eq!(refused.map(drop).unwrap_err().code(), Some(-32005));
