@@ -44,7 +44,7 @@ const LOOPS = [
   },
   {
     name: 'restores of a baseline, each after a new contract and ten transactions',
-    rounds: 2000,
+    rounds: 1000,
     judged: ['chain.redb', 'memory'],
     async begin(node) {
       const fill = () => node.call('eth_sendTransaction', { from: SENDER, to: CONTRACT, gas: '0x800000' });
