@@ -45,7 +45,7 @@ found! {
     a_checkpoint_that_is_not_flushed: CheckpointNotFlushed, "", 13;
     a_checkpoint_without_requests: CheckpointWithoutRequests, "", 0;
     a_snapshot_that_leaves_the_old_head: SnapshotLeavesOldHead, "", 8;
-    a_member_that_votes_after_data_loss: VotesAfterDataLoss, "+wipe,+isolation,+power-loss", 331;
+    a_member_that_votes_after_data_loss: VotesAfterDataLoss, "+wipe,+isolation,+power-loss", 419;
     a_member_that_follows_any_leader_after_data_loss: FollowsAfterDataLoss, "+leader-return", 22;
     a_read_without_a_read_index: ReadWithoutReadIndex, "", 0;
     a_lease_that_is_not_checked: LeaseNotChecked, "", 52;
