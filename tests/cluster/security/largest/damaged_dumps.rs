@@ -83,7 +83,7 @@ async fn no_deep_trace_ends_the_node() {
     assert!(!matches!(frames, Ok(2..)), "{frames:?}");
 
     // Each of these frames has a path of two kilobytes.
-    let mut wide = load(&mut (0..1_024).chain([1_024; 60_000])).await;
+    let mut wide = load(&mut (0..1_024).chain(std::iter::repeat_n(1_024, 60_000))).await;
     let refused = trace(&mut wide.nodes[0]).await.unwrap_err();
     assert!(refused.to_string().contains("trace too large"), "{refused}");
     let flat = json!([hash, {"tracer": "flatCallTracer"}]);
