@@ -130,6 +130,33 @@ for (const version of [2, 3]) {
       assert.equal(await direct.call('eth_getBalance', PAID, 'latest'), '0x1');
     });
 
+    test('a reset is refused while the chain has a baseline', async (t) => {
+      const refusals = [];
+      // Without a flag, the plugin replaces the node instead of asking it.
+      for (const flags of [[], ['--data-dir', temporary(t)]]) {
+        const { call, program } = await serve(t, { praline: { flags } });
+        await call('hardhat_mine', '0xb');
+        await call('baseline_save');
+        refusals.push(await call('hardhat_reset').catch(({ code, message }) => ({ code, message })));
+        assert.equal((await call('baseline_get')).blockNumber, 11);
+
+        await call('baseline_drop');
+        await call('hardhat_reset');
+        assert.equal(await call('eth_blockNumber'), '0x0');
+        await program.stop();
+      }
+      assert.match(refusals[0].message, /would remove the baseline at block 11;/);
+      assert.deepEqual(refusals[0], refusals[1]);
+    });
+
+    test('a reset leaves the baseline of a named chain alone', async (t) => {
+      const { call } = await serve(t, {});
+      const named = clientOf((await call('chain_create', { name: 'other' })).url);
+      await named.call('baseline_save');
+      await call('hardhat_reset');
+      assert.equal((await named.call('baseline_get')).blockNumber, 0);
+    });
+
     test('each printed link opens, with and without a port', async (t) => {
       const port = await freePorts(2);
       for (const flags of [[], ['--port', `${port + 1}`]]) {

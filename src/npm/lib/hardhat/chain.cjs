@@ -7,7 +7,7 @@ const { isDeepStrictEqual } = require('node:util');
 const { PORT_FLAGS, SAVING, among } = require('../branch-flags.cjs');
 const { hasHistory } = require('../defaults.cjs');
 const { setTimeout } = require('../timers.cjs');
-const { ChainError, SolidityError, hardhatError } = require('./errors.cjs');
+const { ChainError, ProviderError, SolidityError, hardhatError } = require('./errors.cjs');
 const { beforeRequest, currentTest, saveFailures } = require('./failed-tests.cjs');
 const { branchFor, flagsForTests, logged, ownNodeFor, providerAt } = require('./nodes.cjs');
 const { chosenDate, configOf, intervalOf, warn } = require('./settings.cjs');
@@ -34,6 +34,7 @@ const ANSWERS = new Map(Object.entries({ hardhat_getStackTraceFailuresCount: 0, 
 const STEADY = new Set(['eth_chainId', 'eth_accounts', 'net_version', 'web3_clientVersion']);
 /** A subscription would be quicker, but would get a message for each block of a long `hardhat_mine`. */
 const POOL_POLL_MS = 200;
+const INVALID_PARAMS = -32602;
 
 /** Whether the task `node` has begun, and has no chain yet. */
 let isNextServed = false;
@@ -231,24 +232,43 @@ class HardhatChain extends EventEmitter {
 
   /** As in Hardhat, a reset without `forking` leaves a fork. */
   async #reset(/** @type {Network | undefined} */ forking) {
-    // A second node could not share the files or the port of the first one.
-    const [exclusive] = among(this.#project.flags, [...SAVING, ...PORT_FLAGS, '--ipc']);
-    if (this.#isServed && this.#place && exclusive) {
-      this.#checkHeaders(forking, exclusive);
-      await this.#place.provider.send('hardhat_reset', [{ forking }]);
+    const obstacle = await this.#obstacleToNewNode();
+    if (this.#place && obstacle) {
+      this.#checkHeaders(forking, obstacle);
+      await this.#place.provider.send('hardhat_reset', [{ forking }]).catch((refusal) => Promise.reject(new ProviderError(refusal)));
       this.#steady.clear();
     } else {
+      await this.#checkBaseline();
       await this.#enter(forking && { ...forking, enabled: true, url: forking.jsonRpcUrl });
     }
     this.emit('hardhatNetworkReset');
     return true;
   }
 
+  /** A second node could not share the files or the port of the first one, and would lack its other chains. */
+  async #obstacleToNewNode() {
+    if (!this.#isServed || !this.#place) return undefined;
+    const [flag] = among(this.#project.flags, [...SAVING, ...PORT_FLAGS, '--ipc']);
+    if (flag) return `\`${flag}\``;
+    return (await this.#call('chain_list')).length > 0 ? 'named chains' : undefined;
+  }
+
+  /** The node refuses a reset of a chain with a baseline, but never sees one that replaces it. */
+  async #checkBaseline() {
+    const baseline = this.#place && (await this.#call('baseline_get'));
+    if (!baseline) return;
+    const message =
+      `a reset would remove the baseline at block ${baseline.blockNumber}; ` +
+      'return to it with `baseline_restore`, or remove it first with `baseline_drop`';
+    throw new ProviderError({ code: INVALID_PARAMS, message });
+  }
+
   /** A running node keeps the headers with which it was started. */
-  #checkHeaders(/** @type {Network | undefined} */ forking, /** @type {string} */ flag) {
+  #checkHeaders(/** @type {Network | undefined} */ forking, /** @type {string} */ obstacle) {
     const wanted = forking?.httpHeaders ?? {};
     if (Object.keys(wanted).length === 0 || isDeepStrictEqual(wanted, this.#network.forking?.httpHeaders)) return;
-    throw new Error(`praline: with \`${flag}\`, \`hardhat_reset\` cannot change \`httpHeaders\`; set them in the \`forking\` of your config`);
+    const message = `praline: with ${obstacle}, \`hardhat_reset\` cannot change \`httpHeaders\`; set them in the \`forking\` of your config`;
+    throw new ProviderError({ code: INVALID_PARAMS, message });
   }
 }
 

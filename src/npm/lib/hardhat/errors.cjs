@@ -29,7 +29,7 @@ class ChainError extends Error {
 
 /** Any error but a failed execution. Hardhat knows it by `_isProviderError`. */
 class ProviderError extends ChainError {
-  /** @param {NodeError} error */
+  /** @param {{message: string, code: number, data?: unknown}} error */
   constructor({ message, code, data }) {
     super(message);
     Object.assign(this, { name: 'ProviderError', code, data });
@@ -90,4 +90,4 @@ async function hardhatError(call, method, params, error) {
   return new SolidityError(error.message, { data, transactionHash: isSame ? hash : undefined, frames: isSame ? trace.frames : [] });
 }
 
-module.exports = { ESTIMATES, ChainError, SolidityError, blockOf, hardhatError };
+module.exports = { ESTIMATES, ChainError, ProviderError, SolidityError, blockOf, hardhatError };
