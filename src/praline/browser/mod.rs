@@ -3,6 +3,7 @@
 //! ```text
 //! pages     port 8080: the page, the node as WebAssembly, the cluster's config
 //! built     the files of the node for tabs
+//! stores    which store each member uses, in a browser or on disk
 //! sockets   port 3000: the relay's connections      relay   its table of members and circuits
 //! ```
 //!
@@ -13,6 +14,7 @@ mod built;
 mod pages;
 mod relay;
 mod sockets;
+mod stores;
 
 pub(crate) use built::BuiltError;
 
@@ -26,6 +28,7 @@ use alloy::primitives::{B256, Keccak256, hex};
 use futures::future::select_all;
 use pages::{ClusterConfigs, Pages};
 use praline_net::tcp::RELAY_PREFIX;
+use praline_types::MemberId;
 use relay::Relay;
 use serde_json::json;
 use sockets::RelayPort;
@@ -33,9 +36,10 @@ use std::{
     collections::BTreeMap,
     io,
     net::{IpAddr, Ipv6Addr, SocketAddr},
-    path::PathBuf,
+    path::{Path, PathBuf},
     sync::Arc,
 };
+use stores::{StoreError, Stores};
 use tokio::net::TcpListener;
 
 /// The length of the token in the printed addresses.
@@ -54,6 +58,8 @@ pub(crate) struct RunBrowser {
     pub(crate) port: u16,
     /// Whether the secret keys of the config are published.
     pub(crate) keys_are_public: bool,
+    /// The members that `--native` has taken out of their tabs.
+    pub(crate) native_by_flag: Vec<MemberId>,
     /// The directory for the data of native members.
     pub(crate) data_root: PathBuf,
 }
@@ -86,17 +92,20 @@ pub(crate) enum BrowserError {
     /// The config.
     #[error(transparent)]
     Config(#[from] ConfigError),
+    /// A member cannot move to a tab.
+    #[error(transparent)]
+    Store(#[from] StoreError),
     /// A native member.
     #[error(transparent)]
     Node(#[from] NodeError),
 }
 
 async fn bind(
-    host: IpAddr,
-    port: u16,
+    address: SocketAddr,
     what: &'static str,
     flag: &'static str,
 ) -> Result<TcpListener, BrowserError> {
+    let port = address.port();
     let failed = |source| BrowserError::Port {
         port,
         what,
@@ -109,23 +118,52 @@ async fn bind(
     {
         return Err(failed(error));
     }
-    TcpListener::bind((host, port)).await.map_err(failed)
+    TcpListener::bind(address).await.map_err(failed)
 }
 
-/// Returns the members that this process runs. A member whose address is in use runs already, or on another machine.
-async fn native_members<'a>(config: &'a Config, printer: &Printer) -> Vec<&'a MemberConfig> {
+/// Returns the members that this process runs. A native member of the config whose address is in
+/// use runs already, or on another machine. Nobody else can run a member of `--native`.
+async fn native_members<'a>(
+    run: &'a RunBrowser,
+    printer: &Printer,
+) -> Result<Vec<&'a MemberConfig>, BrowserError> {
+    let config = &run.config;
     let mut own = Vec::new();
     for member in config.members.iter().filter(|member| !member.is_tab()) {
         let address = config.rpc_bind(member);
+        if run.native_by_flag.contains(&member.id) {
+            bind(address, "native member's clients", "--native-port").await?;
+            let peers = config.peer_bind(member);
+            bind(peers, "native member's peers", "--native-peer-port").await?;
+            own.push(member);
+            continue;
+        }
         match TcpListener::bind(address).await {
             Ok(_) => own.push(member),
             Err(error) => printer.text(format!(
-                "{} is not started here: {address} cannot be used ({error}).",
+                "{} is not started here: {address} cannot be used ({error}). Unless that member \
+                 already runs, give it another `rpc` address in the config.",
                 member.member.name
             )),
         }
     }
-    own
+    Ok(own)
+}
+
+/// Names the directories that hold the chain, besides the browser.
+fn print_directories(native: &[&MemberConfig], root: &Path, printer: &Printer) {
+    if native.is_empty() {
+        return;
+    }
+    let paths: Vec<String> = native
+        .iter()
+        .map(|member| format!("`{}`", root.join(&member.member.name).display()))
+        .collect();
+    printer.text(format!(
+        "To start over, close the tabs, stop this command, delete {}, and clear the site's data in \
+         your browser.",
+        paths.join(" and ")
+    ));
 }
 
 /// Returns the relay's address, which all tabs of a config share.
@@ -195,8 +233,11 @@ pub(crate) async fn serve_tabs(
     printer: &Printer,
 ) -> Result<(), BrowserError> {
     let address = relay_address(&run.config)?;
-    let relay_listener = bind(run.host, address.port(), "relay", "--relay-port").await?;
-    let page_listener = bind(run.host, run.port, "page", "--port").await?;
+    let relay_listener = bind((run.host, address.port()).into(), "relay", "--relay-port").await?;
+    let page_listener = bind((run.host, run.port).into(), "page", "--port").await?;
+    let built = built::read()?;
+    let native = native_members(&run, printer).await?;
+    let stores = Arc::new(Stores::open(&run.config, &native, &run.data_root)?);
     let cluster = cluster_configs(&run, address)?;
     let query = cluster.token.as_ref();
     let query = query.map_or_else(String::new, |token| format!("?token={token}"));
@@ -208,13 +249,13 @@ pub(crate) async fn serve_tabs(
         let keys = registered.keys().into_iter();
         keys.filter_map(|key| ids.get(&key).copied()).collect()
     };
-    let pages = Pages::new(&built::read()?, cluster, Box::new(running));
+    let pages = Pages::new(&built, cluster, Arc::clone(&stores), Box::new(running));
     let RunBrowser {
         config,
         port,
         data_root,
         ..
-    } = run;
+    } = &run;
     let members = config.members.iter().map(|member| {
         let native = (!member.is_tab()).then(|| member.member.peer_address.clone());
         (member.member.public_key, native)
@@ -223,6 +264,7 @@ pub(crate) async fn serve_tabs(
         relay,
         cluster: config.cluster_id().0,
         members: members.collect(),
+        stores,
         printer: printer.clone(),
     };
     tokio::spawn(sockets::serve(relay_listener, Arc::new(relay_port)));
@@ -241,8 +283,8 @@ pub(crate) async fn serve_tabs(
         "\nOpen each address in a tab of its own. The cluster starts with all tabs, and then goes on with a majority.\n\n{}\n",
         links.join("\n")
     ));
-    warn_of_ignored_keys(&config, printer);
-    let native = native_members(&config, printer).await;
+    print_directories(&native, data_root, printer);
+    warn_of_ignored_keys(config, printer);
     let native = native.into_iter().map(|member| {
         let run = MemberRun {
             mnemonic: Mnemonic::Named,

@@ -4,6 +4,7 @@
 //! pages on this machine get the config. It has the keys of the tabs if they are published, or for a request with the
 //! token of the printed addresses.
 
+use super::stores::Stores;
 use flate2::{Compression, write::GzEncoder};
 use http_body_util::Full;
 use hyper::{
@@ -77,6 +78,7 @@ pub(super) struct Pages {
     assets: HashMap<String, Asset>,
     digest: String,
     cluster: ClusterConfigs,
+    stores: Arc<Stores>,
     #[debug(skip)]
     running: RunningTabs,
 }
@@ -143,6 +145,7 @@ impl Pages {
     pub(super) fn new(
         built: &BTreeMap<String, Bytes>,
         cluster: ClusterConfigs,
+        stores: Arc<Stores>,
         running: RunningTabs,
     ) -> Self {
         let mut assets = BTreeMap::new();
@@ -178,6 +181,7 @@ impl Pages {
             assets: assets.into_iter().collect(),
             digest,
             cluster,
+            stores,
             running,
         }
     }
@@ -223,6 +227,7 @@ impl Pages {
                 let config = self.cluster.for_query(uri.query().unwrap_or_default());
                 json(response, config.to_owned())
             }
+            ("/stores.json", _) => json(response, self.stores.to_json().to_string()),
             ("/running.json", _) => json(response, format!("{:?}", (self.running)())),
             (path, _) => self.send_file(path, request.headers(), response),
         }

@@ -7,6 +7,7 @@
 use super::{
     pages::is_local_origin,
     relay::{Action, QUEUE_MAX, Relay},
+    stores::Stores,
 };
 use crate::telemetry::Printer;
 use ed25519_dalek::{Signature, VerifyingKey};
@@ -27,6 +28,7 @@ use tokio::{
     io::{AsyncReadExt as _, AsyncWriteExt as _},
     net::{TcpListener, TcpStream},
     sync::mpsc,
+    task::block_in_place,
     time::{interval, timeout},
 };
 use tokio_tungstenite::{
@@ -52,6 +54,7 @@ pub(super) struct RelayPort {
     pub(super) cluster: [u8; 32],
     /// The keys of the config, with the addresses of native members.
     pub(super) members: BTreeMap<PublicKey, Option<String>>,
+    pub(super) stores: Arc<Stores>,
     pub(super) printer: Printer,
 }
 
@@ -133,7 +136,14 @@ async fn accept_tab(stream: TcpStream, port: &RelayPort) -> Option<(Socket, Publ
     let config = WebSocketConfig::default()
         .max_message_size(Some(DATA_BYTES_MAX + 64))
         .max_frame_size(Some(DATA_BYTES_MAX + 64));
-    let socket = accept_hdr_async_with_config(stream, refuse_foreign_pages, Some(config));
+    let mut after = None;
+    #[allow(clippy::result_large_err)]
+    let read_request = |request: &Request, response| {
+        let query = request.uri().query().unwrap_or_default();
+        after = query.strip_prefix("after=").map(str::to_owned);
+        refuse_foreign_pages(request, response)
+    };
+    let socket = accept_hdr_async_with_config(stream, read_request, Some(config));
     let mut socket = socket.await.ok()?;
     let register = next(&mut socket).await?;
     let RelayMessage::Register {
@@ -171,6 +181,17 @@ async fn accept_tab(stream: TcpStream, port: &RelayPort) -> Option<(Socket, Publ
         let reason = "the signature does not prove the key".to_owned();
         send(&mut socket, &RelayMessage::Refused(reason)).await?;
         return None;
+    }
+    match block_in_place(|| port.stores.admit(key, after.as_deref())) {
+        Ok(None) => {}
+        Ok(Some(aside)) => port.printer.text(format!(
+            "A member has moved to a tab, and recovers from the others. Its old data is in `{}`.",
+            aside.display()
+        )),
+        Err(error) => {
+            send(&mut socket, &RelayMessage::Refused(error.to_string())).await?;
+            return None;
+        }
     }
     Some((socket, key))
 }

@@ -16,11 +16,9 @@ pub(super) fn run(flags: &BrowserFlags, printer: &Printer) -> Result<(), CliErro
         Some(path) => Config::load(path, &settings)?,
         None => Config::parse(BROWSER_CONFIG, None, &settings)?,
     };
-    let tabs = config
-        .members
-        .iter()
-        .filter(|member| member.is_tab())
-        .count();
+    let tabs = config.members.iter().filter(|member| member.is_tab());
+    let ids: Vec<_> = tabs.map(|tab| tab.id).collect();
+    let tabs = ids.len();
     if usize::from(flags.native) >= tabs {
         return Err(CliError::Flag {
             flag: "--native",
@@ -40,6 +38,7 @@ pub(super) fn run(flags: &BrowserFlags, printer: &Printer) -> Result<(), CliErro
         config,
         host: flags.host,
         port: flags.port,
+        native_by_flag: ids[tabs - usize::from(flags.native)..].to_vec(),
         keys_are_public: flags.config.is_none(),
     };
     start::block_on(serve_tabs(run, flags.embedding.exit_with_stdin, printer))

@@ -10,10 +10,12 @@ import { attach, home } from '../rpc.js';
 import { ownTab } from '../tabs.js';
 import { connectPeerTabs } from './peer-tabs.js';
 import { ProviderRpcError, SlotTaken, startMember } from './provider.js';
+import { readStores } from './stores.js';
 
 const SLOT = /^#\/?(\d{1,2})$/;
 const SIMULATOR = /^#\/simulator\b/;
 const KEPT = 'praline.slot';
+const RECOVERY_PATIENCE_MS = 3000;
 const RELAY_PATIENCE_MS = 2000; // a reloaded page is refused until the old one is gone
 
 const said = document.body.appendChild(document.createElement('p'));
@@ -89,6 +91,26 @@ function watchRelay(member) {
   });
 }
 
+/** Says how to start over while this tab waits for a chain of which a native member has a copy. */
+async function watchRecovery(member) {
+  const { members } = await readStores(member.config.server);
+  const names = members.filter(({ isNative, hasData }) => isNative && hasData).map(({ name }) => name);
+  if (names.length === 0) return;
+  const notice = document.createElement('p');
+  notice.className = 'notice';
+  notice.role = 'status';
+  notice.textContent = `This tab has no data, and waits for a majority that has the chain of ${names.join(' and ')}. To start over instead, stop \`praline browser\`, delete the data that it names at its start, and run it again.`;
+  try {
+    for (;;) {
+      await new Promise((next) => setTimeout(next, RECOVERY_PATIENCE_MS));
+      if ((await member.request('cluster_status')).term > 0) return;
+      document.body.prepend(notice);
+    }
+  } finally {
+    notice.remove();
+  }
+}
+
 /** The message after the end of the node: a panic, a full disk, or an injected fault. */
 function mourn(reason) {
   said.textContent = `This tab’s node has ended: ${reason}. `;
@@ -119,6 +141,7 @@ async function startNode() {
   ownTab.name = member.name;
   followValues({ follow: (topic, listener) => member.follow(topic, listener), request: (method) => requestExactly(member, method) });
   watchRelay(member);
+  watchRecovery(member).catch(() => {});
   attach(home, member);
   connectPeerTabs(member);
   member.addEventListener('failed', ({ detail }) => mourn(detail));

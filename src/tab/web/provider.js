@@ -58,7 +58,7 @@ async function freeSlots(config) {
 async function readConfig(token) {
   const response = await fetch(new URL(`cluster.json?token=${encodeURIComponent(token ?? '')}`, server));
   if (!response.ok) throw new Error(`${server.host} answers with status ${response.status}`);
-  return response.json();
+  return { ...(await response.json()), server: server.href };
 }
 
 /** Locks the given slot, or any free one. */

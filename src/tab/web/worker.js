@@ -5,6 +5,7 @@
  */
 
 import init, * as node from './praline.js';
+import { MoveRefused, eraseIfOutdated, folderOf, readStores, recordMoves } from './stores.js';
 
 const FILES = 34; // names, the chain, and segments of the log
 const RETRY_MIN_MS = 10;
@@ -104,14 +105,16 @@ class MemoryFile {
   }
 }
 
-async function openFiles(folder) {
-  const root = await navigator.storage.getDirectory();
-  const place = await root.getDirectoryHandle(folder, { create: true });
+async function openFiles(stores) {
+  await recordMoves(stores);
+  const place = await folderOf(stores, store.member, { create: true });
   const open = async (_, number) => {
     const file = await place.getFileHandle(String(number), { create: true });
     return file.createSyncAccessHandle();
   };
-  return Promise.all(Array.from({ length: FILES }, open));
+  const opened = await Promise.all(Array.from({ length: FILES }, open));
+  await eraseIfOutdated(place, opened, store);
+  return opened;
 }
 
 const TELL_MS = 1000;
@@ -128,29 +131,50 @@ function tellOthers(from, configId, isDurable) {
   }, TELL_MS);
 }
 
-let relay;
+let cluster;
+let store; // this member's row of `stores.json`, at the node's start
+let isDurable = true;
 let refusal = ''; // why the relay ends the connection
 
+const fail = (error) => postMessage({ name: 'failed', text: error instanceof MoveRefused ? error.message : String(error) });
+
+/** Follows a server that has restarted with other native members. */
+async function checkMoves(stores) {
+  // The relay refuses a page of another cluster.
+  if (stores.configId !== cluster.configId) return;
+  if (isDurable) await recordMoves(stores);
+  const { isNative, directory } = stores.members.find(({ member }) => member === store.member);
+  if (isNative) throw new MoveRefused(`${store.name} is now a native member, so you can close this tab`);
+  if (directory !== null && directory !== store.directory) throw new MoveRefused(`${store.name} has run natively meanwhile`);
+}
+
+function connectLater() {
+  postMessage({ name: 'unregistered', text: refusal });
+  refusal = '';
+  const reconnect = (stores) => checkMoves(stores).then(connect, fail);
+  setTimeout(() => readStores(cluster.server).then(reconnect, connectLater), pause);
+  pause = Math.min(2 * pause, RETRY_MAX_MS);
+}
+
 function connect() {
-  socket = new WebSocket(relay);
+  socket = new WebSocket(`${cluster.relay}/?after=${store.directory ?? ''}`);
   socket.binaryType = 'arraybuffer';
   socket.onopen = () => node.relayOpened();
   socket.onmessage = ({ data }) => node.relayMessage(new Uint8Array(data));
   socket.onclose = () => {
     node.relayClosed();
-    postMessage({ name: 'unregistered', text: refusal });
-    refusal = '';
-    setTimeout(connect, pause);
-    pause = Math.min(2 * pause, RETRY_MAX_MS);
+    connectLater();
   };
 }
 
 async function start({ config, name, level }) {
-  relay = config.relay;
-  let isDurable = true;
+  cluster = config;
+  const stores = await readStores(config.server);
+  store = stores.members.find(({ member }) => member === config.member);
   try {
-    files = await openFiles(`praline-${config.configId.slice(2, 18)}-${config.member}`);
+    files = await openFiles(stores);
   } catch (error) {
+    if (error instanceof MoveRefused) throw error;
     // Another tab has the files; anything else means that the browser has no storage here.
     if (error.name === 'NoModificationAllowedError') return postMessage({ name: 'taken', text: '' });
     isDurable = false;
@@ -163,7 +187,7 @@ async function start({ config, name, level }) {
 }
 
 onmessage = ({ data }) => {
-  if (data.config) start(data).catch((error) => postMessage({ name: 'failed', text: String(error) }));
+  if (data.config) start(data).catch(fail);
   else if (data.name === 'flush') node.flush();
   else if (data.name === 'hidden') isHidden = data.isHidden;
   else for (const { id, text } of [data].flat()) node.request(id, encoder.encode(text));

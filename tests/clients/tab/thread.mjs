@@ -13,10 +13,13 @@ class Socket extends WebSocket {
   }
 }
 
+const { fetch: fetchHttp } = globalThis;
+const fetchFile = async (url) => new Response(await readFile(url), { headers: { 'content-type': 'application/wasm' } });
+
 Object.assign(globalThis, {
   WebSocket: Socket,
   addEventListener() {},
-  fetch: async (url) => new Response(await readFile(url), { headers: { 'content-type': 'application/wasm' } }),
+  fetch: (url) => (url.protocol === 'file:' ? fetchFile(url) : fetchHttp(url)),
   onmessage: undefined,
   postMessage: (message) => parentPort.postMessage(message),
 });

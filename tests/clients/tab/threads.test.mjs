@@ -18,7 +18,8 @@ let cluster;
 let members;
 
 async function startMember(slot) {
-  const config = await (await fetch(`http://localhost:${cluster.port}/cluster.json`)).json();
+  const server = `http://localhost:${cluster.port}/`;
+  const config = { ...(await (await fetch(`${server}cluster.json`)).json()), server };
   const thread = new Worker(new URL('thread.mjs', import.meta.url));
   const worker = { postMessage: (message) => thread.postMessage(message), terminate: () => thread.terminate() };
   thread.on('message', (data) => worker.onmessage({ data }));
