@@ -36,59 +36,75 @@ pub enum Waiting {
     },
 }
 
-impl fmt::Display for Waiting {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl Waiting {
+    /// Describes the condition without the remedy.
+    pub fn condition(&self) -> String {
         match self {
-            Self::Members { missing } => write!(
-                f,
-                "waiting for {}: a new cluster starts when all its members run (`--bootstrap-majority` starts it \
-                 without the missing ones)",
+            Self::Members { missing } => format!(
+                "waiting for {}: a new cluster starts when all its members run",
                 list(missing)
             ),
             Self::Voters {
                 missing,
                 needed,
                 are_empty: true,
-            } => write!(
-                f,
-                "waiting for the log of {}: this node and they have lost theirs. Start them with their data \
-                 directories. If those are gone, start a node that has the chain with `--reads local`, save it with \
-                 `praline backup`, and make a new cluster with `praline restore`",
+            } => format!(
+                "waiting for the log of {}: this node and they have lost theirs",
                 some(missing, *needed)
             ),
             Self::Voters {
                 missing,
                 needed,
                 are_empty: false,
-            } => write!(
-                f,
-                "waiting for {}: this node has lost its log and must reach them before it votes. If one of them has \
-                 another address now, write a new config for this node with `praline member config`",
+            } => format!(
+                "waiting for {}: this node has lost its log and must reach them before it votes",
                 some(missing, *needed)
             ),
             Self::Majority {
-                missing,
-                needed,
-                has_had_leader,
-            } => {
-                let names = some(missing, *needed);
-                write!(f, "waiting for {names}: a majority of the members must run")?;
-                if !has_had_leader {
-                    f.write_str(
-                        ". If others were added while this node was off, write a new config for \
-                         it with `praline member config`",
-                    )?;
-                }
-                Ok(())
-            }
-            Self::Upgrade { outdated } => write!(
-                f,
-                "{} {} Praline 0.6.0 or earlier: stop all members, replace the binary, and start \
-                 them again",
+                missing, needed, ..
+            } => format!(
+                "waiting for {}: a majority of the members must run",
+                some(missing, *needed)
+            ),
+            Self::Upgrade { outdated } => format!(
+                "{} {} Praline 0.6.0 or earlier",
                 list(outdated),
                 if outdated.len() == 1 { "runs" } else { "run" }
             ),
         }
+    }
+
+    /// Returns the text that follows the condition.
+    fn remedy(&self) -> &'static str {
+        match self {
+            Self::Members { .. } => " (`--bootstrap-majority` starts it without the missing ones)",
+            Self::Voters {
+                are_empty: true, ..
+            } => {
+                ". Start them with their data directories. If those are gone, start a node that has \
+                 the chain with `--reads local`, save it with `praline backup`, and make a new \
+                 cluster with `praline restore`"
+            }
+            Self::Voters { .. } => {
+                ". If one of them has another address now, write a new config for this node with \
+                 `praline member config`"
+            }
+            Self::Majority {
+                has_had_leader: true,
+                ..
+            } => "",
+            Self::Majority { .. } => {
+                ". If others were added while this node was off, write a new config for it with \
+                 `praline member config`"
+            }
+            Self::Upgrade { .. } => ": stop all members, replace the binary, and start them again",
+        }
+    }
+}
+
+impl fmt::Display for Waiting {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}{}", self.condition(), self.remedy())
     }
 }
 

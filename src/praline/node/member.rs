@@ -137,11 +137,20 @@ impl Member {
         is_alone: bool,
         timeout: Duration,
     ) -> ClusterWatch {
-        // A killed member of this process cannot be started alone.
-        let remedy = if is_alone && config.is_on_one_machine() {
-            format!(". Run `{}` in another terminal", config.node_command())
+        let remedy = if config
+            .members
+            .iter()
+            .any(crate::config::MemberConfig::is_tab)
+        {
+            None
+        } else if is_alone && config.is_on_one_machine() {
+            // A killed member of this process cannot be started alone.
+            Some(format!(
+                ". Run `{}` in another terminal",
+                config.node_command()
+            ))
         } else {
-            String::new()
+            Some(String::new())
         };
         ClusterWatch {
             consensus: self.consensus.clone(),

@@ -35,8 +35,9 @@ pub(super) struct ClusterWatch {
     pub(super) is_alone: bool,
     /// The time limit of a request without a leader.
     pub(super) timeout: Duration,
-    /// The remedy for members that do not run.
-    pub(super) remedy: String,
+    /// The remedy for members that do not run. A cluster with tabs gets `None` and no advice at all,
+    /// because `praline browser` lacks the flags that the advice names.
+    pub(super) remedy: Option<String>,
     /// The printer for changes.
     pub(super) printer: Option<Printer>,
     /// What the process has printed, if it runs all members.
@@ -64,7 +65,10 @@ impl ClusterWatch {
             let partition = isolation.filter(|isolation| isolation.is_partition);
             // In a partition the others may work, so its errors stay those that clients retry.
             let waiting = self.consensus.waiting().filter(|_| partition.is_none());
-            let waiting = waiting.map(|waiting| format!("{waiting}{}", self.remedy));
+            let waiting = waiting.map(|waiting| match &self.remedy {
+                Some(remedy) => format!("{waiting}{remedy}"),
+                None => waiting.condition(),
+            });
             if waiting.is_none() {
                 since = None;
             } else if since.is_none() {
@@ -100,14 +104,22 @@ impl ClusterWatch {
     async fn lost_votes(&self) -> Option<String> {
         self.replica.status().blocked?;
         let lost = self.consensus.lost_votes().await;
-        (!lost.is_empty()).then(|| {
-            format!(
-                "waiting for the lost log of {}: a member without its log votes only after it has reached a majority that \
-                 has theirs. Start the other members with their data. If it is lost, start this node with \
-                 `--reads local`, save the chain with `praline backup`, and make a new cluster with `praline restore`",
-                lost.join(" and ")
-            )
-        })
+        if lost.is_empty() {
+            return None;
+        }
+        let condition = format!(
+            "waiting for the lost log of {}: a member without its log votes only after it has \
+             reached a majority that has theirs",
+            lost.join(" and ")
+        );
+        if self.remedy.is_none() {
+            return Some(condition);
+        }
+        Some(format!(
+            "{condition}. Start the other members with their data. If it is lost, start this node \
+             with `--reads local`, save the chain with `praline backup`, and make a new cluster \
+             with `praline restore`"
+        ))
     }
 
     fn check(&self, waiting: Option<String>) -> Observation {
