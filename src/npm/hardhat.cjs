@@ -3,12 +3,13 @@
 'use strict';
 
 const { isTracing, startTracing, warnOfOtherNetwork } = require('./lib/call-trees.cjs');
-const { HardhatChain, serveNextChain } = require('./lib/hardhat/chain.cjs');
+const { HardhatChain, chainBehind, serveNextChain, servedChain } = require('./lib/hardhat/chain.cjs');
 const { failOnEarlyExit } = require('./lib/hardhat/early-exit.cjs');
 const { TESTING, watchMocha } = require('./lib/hardhat/failed-tests.cjs');
 const { decodeLogs, replaceNetwork } = require('./lib/hardhat/internals2.cjs');
 const { isOff, readPluginOptions } = require('./lib/hardhat/options.cjs');
 const { FLAGS, withReports } = require('./lib/hardhat/reports.cjs');
+const { guarded, isPublic } = require('./lib/hardhat/server.cjs');
 const { checkVersion, isBefore } = require('./lib/hardhat/version.cjs');
 
 /** @type {(path: string) => any} */
@@ -28,7 +29,7 @@ function withPluginErrors(check) {
 
 withPluginErrors(() => checkVersion(2));
 
-const { extendConfig, extendEnvironment, task } = hardhat('config');
+const { extendConfig, extendEnvironment, subtask, task } = hardhat('config');
 
 /** @type {{config: any, userConfig: any}} */
 let loaded;
@@ -59,9 +60,13 @@ extendConfig((/** @type {any} */ config, /** @type {any} */ userConfig) => {
     const run = () => withReports(flags, project(), () => runSuper());
     return isOff() ? run() : failOnEarlyExit(run);
   });
-  task('node').setAction((/** @type {any[]} */ ...[, , runSuper]) => {
-    serveNextChain();
+  task('node').setAction((/** @type {any[]} */ ...[{ hostname }, , runSuper]) => {
+    serveNextChain(isPublic(hostname));
     return runSuper();
+  });
+  subtask('node:create-server').setAction(async (/** @type {any[]} */ ...[{ hostname, provider }, , runSuper]) => {
+    if (isOff()) return runSuper();
+    return guarded(await runSuper(), servedChain() ?? (await chainBehind(provider)), hostname);
   });
 });
 extendEnvironment((/** @type {any} */ environment) => (hre = environment));

@@ -1,12 +1,14 @@
 // The plugin for Hardhat 3: answers the requests of each connection to an `edr-simulated` network with a chain of Praline.
 
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { existsSync, readdirSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { isTracing, startTracing, warnOfOtherNetwork } from './lib/call-trees.cjs';
-import { HardhatChain, serveNextChain } from './lib/hardhat/chain.cjs';
+import { HardhatChain, chainBehind, serveNextChain, servedChain } from './lib/hardhat/chain.cjs';
 import { TESTING, watchMocha, watchNodeTest } from './lib/hardhat/failed-tests.cjs';
 import { isOff, readPluginOptions } from './lib/hardhat/options.cjs';
 import { FLAGS, withReports } from './lib/hardhat/reports.cjs';
+import { guarded, isPublic, withGuard } from './lib/hardhat/server.cjs';
 import { warn } from './lib/hardhat/settings.cjs';
 import { checkVersion } from './lib/hardhat/version.cjs';
 
@@ -89,6 +91,21 @@ async function respond(chain, request) {
   return { jsonrpc: '2.0', id: request.id, result: request.method === 'web3_clientVersion' ? result.replace(/\/.*\/praline\//, '/praline-') : result };
 }
 
+/** @type {AsyncLocalStorage<{provider?: any}>} Receives the provider that `createServer` opens, and keeps to itself. */
+const opening = new AsyncLocalStorage();
+
+/** Guards the servers of `network.createServer`, which early releases lack. */
+function guardServers(/** @type {any} */ network) {
+  const { createServer } = network;
+  if (!createServer || isOff()) return;
+  network.createServer = async (/** @type {any[]} */ ...params) => {
+    /** @type {{provider?: any}} */
+    const opened = {};
+    const server = await opening.run(opened, () => createServer.apply(network, params));
+    return guarded(server, await chainBehind(opened.provider), params[1]);
+  };
+}
+
 /** @returns {Promise<Record<string, Hook>>} */
 async function networkHooks() {
   /** @type {WeakMap<object, Promise<InstanceType<typeof HardhatChain> | undefined>>} */
@@ -96,6 +113,12 @@ async function networkHooks() {
   /** @type {Record<string, Hook> | undefined} */
   let builtIn;
   return {
+    async newConnection(context, next) {
+      const connection = await next(context);
+      const opened = opening.getStore();
+      if (opened) opened.provider = connection.provider;
+      return connection;
+    },
     async onRequest(context, connection, request, next) {
       if (!chains.has(connection)) chains.set(connection, chainFor(context, connection));
       const chain = await chains.get(connection);
@@ -151,7 +174,7 @@ async function runAllTests(flags, hre, runSuper) {
 }
 
 /** Gives the flags to runners such as `test nodejs`. `overrideTask` cannot, because their plugins come after this one. */
-async function extendRunners(/** @type {unknown} */ _, /** @type {any} */ hre) {
+function extendRunners(/** @type {any} */ hre) {
   if (process.env[TESTING] || process.env.PRALINE_TRACE) watchTests(hre);
   const { options, subtasks } = hre.tasks.getTask('test');
   for (const [runner, subtask] of subtasks) {
@@ -161,10 +184,15 @@ async function extendRunners(/** @type {unknown} */ _, /** @type {any} */ hre) {
   }
 }
 
+async function created(/** @type {unknown} */ _, /** @type {any} */ hre) {
+  extendRunners(hre);
+  guardServers(hre.network);
+}
+
 /** @type {Action} */
 function runNode(flags, _, runSuper) {
-  serveNextChain();
-  return runSuper(flags);
+  serveNextChain(isPublic(flags.hostname || undefined));
+  return withGuard(() => runSuper(flags), servedChain, flags.port);
 }
 
 /** Hardhat takes hooks and actions as modules that it imports when it needs them. */
@@ -176,6 +204,6 @@ for (const [name, description] of Object.entries(FLAGS)) test.addFlag({ name, de
 export default {
   id: 'praline',
   npmPackage: 'praline-node',
-  hookHandlers: { network: lazy(networkHooks), hre: lazy(async () => ({ created: extendRunners })) },
+  hookHandlers: { network: lazy(networkHooks), hre: lazy(async () => ({ created })) },
   tasks: [test.setAction(lazy(runAllTests)).build(), overrideTask('node').setAction(lazy(runNode)).build()],
 };

@@ -53,7 +53,7 @@ async function runningNode() {
   if (!RPC_URL) return undefined;
   const body = JSON.stringify({ jsonrpc: '2.0', id: 1, method: 'web3_clientVersion', params: [] });
   /** @type {any} */
-  const answer = await post(RPC_URL, body, PROBE_LIMIT_MS)
+  const answer = await post(RPC_URL, body, { limitMs: PROBE_LIMIT_MS })
     .then(({ status, text }) => (status === 200 ? JSON.parse(text) : { problem: `status ${status}` }))
     .catch(() => ({ problem: 'no answer' }));
   if (/\bpraline\//i.test(answer?.result)) return RPC_URL;

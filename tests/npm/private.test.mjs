@@ -67,6 +67,22 @@ test('secret flags work without appearing in the process list', async (t) => {
   assert.doesNotMatch(commandLines(), /abandon|secret|010101|020202/);
 });
 
+test('the providers of a server and a cluster are the owner, and their ports are not', async (t) => {
+  const fork = { url: (await providerOf(t, {}).chain('main')).url };
+  const server = api.server({ ...quiet, fork });
+  t.after(() => server.close());
+  await server.listen(0);
+  const cluster = await api.cluster({ ...quiet, fork, nodes: 1 });
+  t.after(() => cluster.close());
+  for (const [provider, url] of [
+    [server.provider, `http://127.0.0.1:${server.address().port}`],
+    [cluster.providers[0], cluster.urls[0]],
+  ]) {
+    for (const own of [provider, await provider.branch()]) assert.equal((await own.send('anvil_nodeInfo')).forkConfig.forkUrl, fork.url);
+    assert.doesNotMatch((await rpc(url, 'anvil_nodeInfo')).forkConfig.forkUrl, /secret/);
+  }
+});
+
 test('secret flags that conflict or lack their value are errors', async (t) => {
   assert.throws(() => providerOf(t, { flags: ['-m', PHRASE, '-s', 'hush'] }), /-m cannot be used with --seed/);
   await assert.rejects(startNode({ flags: ['--mnemonic'] }), /--mnemonic/);

@@ -53,3 +53,38 @@ test('another machine gets no private keys through the forwarded port', { skip }
     [`${OTHER} cluster_devKeys`]: [4100, 4100],
   });
 });
+
+const SHARED = `
+import praline from 'praline-node';
+
+const [options, isForwarded] = JSON.parse(process.argv[2]);
+const server = praline.server({ logging: { quiet: true }, ...options });
+if (isForwarded) await server.provider.send('eth_accounts');
+await server.listen(0, '0.0.0.0');
+async function call(host, method, ...params) {
+  const body = JSON.stringify({ jsonrpc: '2.0', id: 1, method, params });
+  const response = await fetch('http://' + host + ':' + server.address().port, { method: 'POST', body });
+  const { result, error } = await response.json();
+  if (error) throw new Error(error.message);
+  return result;
+}
+const [{ address, privateKey }] = await call('127.0.0.1', 'cluster_devKeys');
+console.log(privateKey, await call('${OTHER}', 'eth_sign', address, '0x'));
+await server.close();
+`;
+
+test('keys in the options are test keys, also on 0.0.0.0 and with a database', { skip }, () => {
+  writeFileSync(join(project, 'shared.mjs'), SHARED);
+  const mnemonic = 'legal winner thank year wave sausage worth useful legal winner thank yellow';
+  const accounts = [{ secretKey: `0x${'5c'.repeat(32)}`, balance: '0x1' }];
+  const database = { dbPath: join(project, 'shared-chain') };
+  for (const options of [{ wallet: { mnemonic } }, { wallet: { accounts } }, { database }]) {
+    const outputs = [false, true].map((isForwarded) => {
+      const { status, stdout, stderr } = inNamespace(process.execPath, 'shared.mjs', JSON.stringify([options, isForwarded]));
+      assert.equal(status, 0, stderr);
+      return stdout;
+    });
+    assert.match(outputs[0], /^0x\w{64} 0x\w{130}\n$/);
+    assert.equal(outputs[1], outputs[0]);
+  }
+});

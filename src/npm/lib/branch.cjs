@@ -8,10 +8,11 @@ const { DISCONNECTED, Provider, ProviderRpcError } = require('./provider.cjs');
 /**
  * Calls a chain by HTTP, because an open socket would keep it awake.
  * @param {string} url
+ * @param {Record<string, string>} headers
  * @returns {(method: string, params: unknown[]) => Promise<any>}
  */
-const requestAt = (url) => (method, params) =>
-  callerOf(url)(method, ...params).catch((error) => {
+const requestAt = (url, headers) => (method, params) =>
+  callerOf(url, headers)(method, ...params).catch((error) => {
     throw error instanceof ProviderRpcError ? error : new ProviderRpcError({ code: DISCONNECTED, message: error.message, data: undefined });
   });
 
@@ -37,6 +38,7 @@ class Branch extends Provider {
         });
       },
       logged: () => parent._logged(),
+      headers: parent._headers,
       options: () => parent.getOptions(),
       initialAccounts: () => parent.getInitialAccounts(),
     });
@@ -95,7 +97,7 @@ async function makeBranch(parent, options = {}, request = (method, params) => pa
   const made = await request('branch_create', [options]);
   const branch = new Branch(parent, request, made);
   for (const [chain, url] of Object.entries(made.chains ?? {})) {
-    const member = url === made.url ? branch : new Branch(parent, requestAt(url.replace(/\/branch\/[^/]+$/, '')), { name: made.name, url });
+    const member = url === made.url ? branch : new Branch(parent, requestAt(url.replace(/\/branch\/[^/]+$/, ''), parent._headers), { name: made.name, url });
     member.chains = branch.chains;
     branch.chains[chain] = member;
   }

@@ -12,7 +12,7 @@ const { needsThread, post, startThread } = require('./network.cjs');
 const { NodeProcess, makeFolder, removeFolder } = require('./node-process.cjs');
 const { GANACHE_OPTIONS, OptionError, readOptions } = require('./options.cjs');
 const { Provider } = require('./provider.cjs');
-const { privatePath, splitSecrets } = require('./secrets.cjs');
+const { makeOwner, privatePath, splitSecrets } = require('./secrets.cjs');
 
 /** ganache's groups from `group.name` → value. */
 function nested(flat) {
@@ -60,7 +60,7 @@ async function forkProvider({ local, config, flags }) {
 }
 
 /** Applies the options that need a running node: those about the addresses of dev accounts, and the time of a fork. */
-async function applyAfterStart(address, accounts, { local: { coinbase, dbPath }, config, flags }) {
+async function applyAfterStart(address, accounts, { local: { coinbase, dbPath }, config, flags }, headers) {
   const calls = Object.entries(accounts).flatMap(([account, { unlocked }]) => (unlocked ? [] : [['personal_lockAccount', account]]));
   if (Number.isInteger(coinbase)) {
     const account = Object.keys(accounts)[coinbase];
@@ -71,7 +71,7 @@ async function applyAfterStart(address, accounts, { local: { coinbase, dbPath },
   if (config.fork?.url && config.chain?.clock && !dbPath && !isLikeGanache(flags)) calls.push(['evm_setTime', Number(config.chain.genesis_timestamp)]);
   for (const [method, ...params] of calls) {
     const body = JSON.stringify({ jsonrpc: '2.0', id: 1, method, params });
-    const { error } = JSON.parse((await post(`http://${address}`, body)).text);
+    const { error } = JSON.parse((await post(`http://${address}`, body, { headers })).text);
     if (error) throw new Error(`praline cannot start: ${method}: ${error.message}`);
   }
 }
@@ -85,6 +85,7 @@ class Chain {
       if (this.read.flat.has(option)) throw new Error(`praline: \`${option}\` is for \`cluster(options)\``);
     }
     this.path = isPrivate ? privatePath(this.read.flags) : '';
+    this.owner = makeOwner();
     this.process = undefined;
     /** Whether the node keeps this program running: a server does, a provider does not. */
     this.keepsRunning = false;
@@ -119,7 +120,8 @@ class Chain {
     // A dump cannot keep a random mnemonic, so its chain has the default accounts.
     const losesPhrase = !local.dbPath && flagValue(flags, ['--data-dir']) === undefined && flagValue(flags, ['--state']) !== undefined;
     // Unlike a flag, a variable conflicts with no flag that sets the accounts.
-    const env = !hasPhrase && !memory.mnemonic && !losesPhrase && isGanache(flags) ? { PRALINE_MNEMONIC_RANDOM: '12' } : {};
+    const random = !hasPhrase && !memory.mnemonic && !losesPhrase && isGanache(flags) ? { PRALINE_MNEMONIC_RANDOM: '12' } : {};
+    const env = { ...random, ...this.owner.env, PRALINE_CONFIG_KEYS: 'test' };
     const logger = local.logger ?? console;
     const onLine = local.quiet ? () => {} : (line) => logger.log(line);
     this.process = new NodeProcess(args, { cwd: process.cwd(), env, onLine, path: this.path, accountsFile: join(this.folder, 'accounts.json') });
@@ -132,7 +134,7 @@ class Chain {
     const accounts = initialAccounts(written, this.read);
     remember(dbPath, { keys: this.keys, mnemonic: written.wallet?.mnemonic, clock: this.read.config.chain?.clock });
     if (accountKeysPath !== undefined) writeAccountKeys(accountKeysPath, accounts);
-    await applyAfterStart(address, accounts, this.read);
+    await applyAfterStart(address, accounts, this.read, this.owner.headers);
     this.process.hold(this.keepsRunning);
     this.hasStarted = true;
     this.mnemonic = written.wallet?.mnemonic;
@@ -158,6 +160,7 @@ class Chain {
       isLikeGanache: isLikeGanache(this.read.flags),
       isSequential: this.read.local.asyncRequestProcessing === false,
       logged: () => this.logged(),
+      headers: this.owner.headers,
       ...this.habits,
     });
   }

@@ -20,16 +20,17 @@ const withQuantities = (_key, value) => (typeof value === 'bigint' ? `0x${value.
 
 /**
  * @param {string | URL | Requester} node
+ * @param {Record<string, string>} [headers] for a URL
  * @returns {Call}
  */
-function callerOf(node) {
+function callerOf(node, headers) {
   if (typeof node !== 'string' && !(node instanceof URL)) {
     if (typeof node?.request !== 'function') throw new TypeError("praline: `chaos` needs a node's URL or an EIP-1193 provider");
     return (method, ...params) => node.request({ method, params: JSON.parse(JSON.stringify(params, withQuantities)) });
   }
   return async (method, ...params) => {
     const body = JSON.stringify({ jsonrpc: '2.0', id: 1, method, params }, withQuantities);
-    const { status, text } = await post(node, body);
+    const { status, text } = await post(node, body, { headers });
     if (status !== 200) throw new Error(`praline: ${method}: status ${status}: ${text}`);
     const { result, error } = JSON.parse(text);
     if (error) throw new ProviderRpcError(error);

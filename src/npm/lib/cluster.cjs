@@ -11,6 +11,7 @@ const { configText, keepClock, makeKeys, recall, remember } = require('./config.
 const { NodeProcess, makeFolder, removeFolder } = require('./node-process.cjs');
 const { OptionError, readOptions } = require('./options.cjs');
 const { Provider } = require('./provider.cjs');
+const { makeOwner } = require('./secrets.cjs');
 const { now, sleep } = require('./timers.cjs');
 
 const NODES_MAX = 15;
@@ -39,6 +40,7 @@ class Cluster extends EventEmitter {
   #folder;
   #dataDir;
   #nodes = [];
+  #owner = makeOwner();
   #bridge;
   #gateway;
   #gatewayAddress;
@@ -100,6 +102,7 @@ class Cluster extends EventEmitter {
           stop: async () => {},
           options: () => nested(this.#read.flat),
           initialAccounts: () => this.getInitialAccounts(),
+          headers: this.#owner.headers,
         }),
     );
     await Promise.all(this.#nodes.map((node) => this.#startNode(node)));
@@ -107,7 +110,7 @@ class Cluster extends EventEmitter {
     if (accountKeysPath !== undefined) writeAccountKeys(accountKeysPath, this.getInitialAccounts());
     // A response of each node proves that it has a leader and has caught up.
     await Promise.all(this.providers.map((provider) => provider.request({ method: 'eth_blockNumber' })));
-    await applyAfterStart(this.#nodes[0].address, this.getInitialAccounts(), this.#read);
+    await applyAfterStart(this.#nodes[0].address, this.getInitialAccounts(), this.#read, this.#owner.headers);
     await this.#awaitChains();
     if (this.#read.local.gateway) await this.#startGateway();
   }
@@ -138,6 +141,7 @@ class Cluster extends EventEmitter {
     // A node measures the project around its working directory.
     const measures = ['contracts.coverage', 'contracts.gasReport'].some((option) => this.#read.flat.get(option));
     const child = new NodeProcess(args, {
+      env: { ...this.#owner.env, PRALINE_CONFIG_KEYS: 'test' },
       cwd: measures ? process.cwd() : this.#folder,
       onLine: logger && !quiet ? (line) => logger.log(`${node.name}: ${line}`) : undefined,
       accountsFile: join(this.#folder, `${node.name}.json`),

@@ -15,6 +15,7 @@ class NamedChain extends Provider {
       start: async () => url.replace(/^https?:\/\//, ''),
       stop: async () => {},
       logged: () => parent._logged(),
+      headers: parent._headers,
       options: () => parent.getOptions(),
       initialAccounts: () => parent.getInitialAccounts(),
     });

@@ -19,7 +19,7 @@ const CLOSE_LIMIT_MS = 1000;
  */
 const DIRECT = new http.Agent({ keepAlive: true, timeout: 5000 });
 
-/** @type {(options: {url: string, origin: string}, emit: Emit) => Commands} */
+/** @type {(options: {url: string, headers: Record<string, string>}, emit: Emit) => Commands} */
 function socket(options, emit) {
   const opened = openWebSocket(options, emit);
   return {
@@ -51,15 +51,15 @@ const textOf = (message) =>
     message.on('end', () => resolve(text)).on('error', reject);
   });
 
-/** @type {(options: {url: string, body: string, limitMs?: number}, emit: Emit) => Commands} */
-function post({ url, body, limitMs }, emit) {
+/** @type {(options: {url: string} & import('./network.cjs').Exchange, emit: Emit) => Commands} */
+function exchange({ url, method, body, headers, limitMs }, emit) {
   const isSecure = url.startsWith('https:');
   const { request } = isSecure ? require('node:https') : http;
   const agent = isSecure ? undefined : DIRECT;
   /** @type {Promise<http.IncomingMessage>} */
   const answered = new Promise((resolve, reject) => {
     const signal = limitMs === undefined ? undefined : AbortSignal.timeout(limitMs);
-    request(url, { method: 'POST', agent, signal }, resolve).on('error', reject).end(body);
+    request(url, { method, headers, agent, signal }, resolve).on('error', reject).end(body);
   });
   answered
     .then(async (answer) =>
@@ -95,7 +95,7 @@ function serve(path, emit) {
 }
 
 /** @type {Record<string, (options: any, emit: Emit) => Commands>} */
-const JOBS = { socket, tcp, post, serve };
+const JOBS = { socket, tcp, exchange, serve };
 /** @type {Map<number, Commands>} */
 const running = new Map();
 

@@ -59,7 +59,7 @@ class Job {
   #listeners;
 
   /**
-   * @param {'socket' | 'tcp' | 'post' | 'serve'} name
+   * @param {'socket' | 'tcp' | 'exchange' | 'serve'} name
    * @param {unknown} options
    * @param {Record<string, (value: any) => void>} listeners by event; the last one is always `end`
    */
@@ -96,26 +96,39 @@ class Job {
 
 /**
  * Opens a WebSocket, which takes the commands `send` and `close`.
- * @param {{url: string, origin: string}} options
+ * @param {{url: string, headers: Record<string, string>}} options
  * @param {Record<string, (value: any) => void>} listeners for the events of `openWebSocket`
  * @returns {Pick<Job, 'send' | 'hold'>}
  */
 const socketInThread = (options, listeners) => new Job('socket', options, listeners);
 
 /**
+ * @typedef {object} Exchange
+ * @property {string} method
+ * @property {string} [body]
+ * @property {http.OutgoingHttpHeaders} [headers]
+ * @property {number} [limitMs] the time for the response; by default there is no limit
+ */
+
+/**
  * Sends an HTTP request.
  * @param {string | URL} url
- * @param {string} body
- * @param {number} [limitMs] the time for the response; by default there is no limit
+ * @param {Exchange} options
  * @returns {Promise<{status: number, text: string}>}
  */
-function post(url, body, limitMs) {
+function exchange(url, options) {
   return new Promise((resolve, reject) => {
     const end = (/** @type {string} */ reason) =>
       reject(new Error(`praline: no answer from ${new URL(url).host}: ${reason}`));
-    new Job('post', { url: String(url), body, limitMs }, { response: resolve, end });
+    new Job('exchange', { url: String(url), ...options }, { response: resolve, end });
   });
 }
+
+/** @type {(url: string | URL, body: string, options?: Partial<Exchange>) => ReturnType<typeof exchange>} */
+const post = (url, body, options) => exchange(url, { method: 'POST', body, ...options });
+
+/** @type {(url: string, headers: Exchange['headers']) => ReturnType<typeof exchange>} */
+const get = (url, headers) => exchange(url, { method: 'GET', headers });
 
 /**
  * Returns whether this thread can open a socket itself. A mock may be older than this module, so
@@ -159,4 +172,4 @@ function connect(address) {
   return stream;
 }
 
-module.exports = { Job, connect, needsThread, post, socketInThread, startThread };
+module.exports = { Job, connect, get, needsThread, post, socketInThread, startThread };

@@ -46,7 +46,7 @@ function toParameter(key, converted) {
 
 class Connection {
   /** @param listeners `onNotification`, `onError` and `onClose`, which are called only after `opened` */
-  constructor(address, origin, { onNotification, onError, onClose }) {
+  constructor(address, headers, { onNotification, onError, onClose }) {
     this.pending = new Map();
     this.lastId = 0;
     this.awaitedEvents = 0;
@@ -69,7 +69,7 @@ class Connection {
           else refuse(reason);
         },
       };
-      this.socket = openSocket({ url: `ws://${address}`, origin }, listeners);
+      this.socket = openSocket({ url: `ws://${address}`, headers }, listeners);
     });
   }
 
@@ -138,9 +138,9 @@ class Provider extends Emitter {
    * @param isSequential whether reads, too, wait for all earlier requests
    * @param logged returns a promise that resolves when the logger has the node's lines so far
    * @param hasBufferStack whether the stack of a step has buffers, as in ganache's older versions
-   * @param origin the `Origin` header of the socket
+   * @param headers those of the socket's request
    */
-  constructor({ start, stop, options, initialAccounts, delaysEvents = true, isLikeGanache = false, hasBufferStack = false, isSequential = false, logged = async () => {}, origin = '' }) {
+  constructor({ start, stop, options, initialAccounts, delaysEvents = true, isLikeGanache = false, hasBufferStack = false, isSequential = false, logged = async () => {}, headers = {} }) {
     super();
     Object.assign(this, { _start: start, _stop: stop, _options: options, _initialAccounts: initialAccounts });
     this._connection = undefined;
@@ -151,7 +151,7 @@ class Provider extends Emitter {
     this._missedHeads = new MissedHeads((method, ...params) => this._perform(method, params), (message) => this._receive(message));
     this._isSequential = isSequential;
     this._logged = logged;
-    this._origin = origin;
+    this._headers = headers;
     this._lastWrite = undefined;
     // Programs pass this method on without its object.
     this.disconnect = this.disconnect.bind(this);
@@ -182,7 +182,7 @@ class Provider extends Emitter {
 
   async _open() {
     const address = await this._start();
-    const connection = new Connection(address, this._origin, {
+    const connection = new Connection(address, this._headers, {
       onNotification: (message) => this._receive(message),
       onError: (error) => emitError(this, error),
       onClose: (why) => {

@@ -1,7 +1,7 @@
 // Forwards a second port to a node. Clients that connect while the node starts wait for it.
 //
 // The node gives programs of its machine more rights than others, and all forwarded connections come from its machine. So only
-// those of loopback addresses are piped. Requests of other addresses get `X-Forwarded-For`, as behind any proxy.
+// those of loopback addresses are piped. Requests of other addresses get the headers of a relay.
 
 'use strict';
 
@@ -9,6 +9,7 @@ const { once } = require('node:events');
 const http = require('node:http');
 const net = require('node:net');
 const { Transform } = require('node:stream');
+const { text } = require('node:stream/consumers');
 const { connect } = require('./network.cjs');
 
 const LOOPBACK = new net.BlockList();
@@ -16,6 +17,32 @@ LOOPBACK.addSubnet('127.0.0.0', 8);
 LOOPBACK.addAddress('::1', 'ipv6');
 
 /** @typedef {{host: string, port: number}} Address */
+
+const isLoopback = (/** @type {string} */ address) =>
+  net.isIP(address) !== 0 && LOOPBACK.check(address, net.isIPv6(address) ? 'ipv6' : 'ipv4');
+
+/**
+ * Returns the headers with which the node judges a request as if it had listened at this address.
+ *
+ * @param {http.IncomingMessage} request
+ * @param {string} listener
+ * @returns {http.OutgoingHttpHeaders}
+ */
+function relayHeaders({ headers, socket: { remoteAddress = 'unknown' } }, listener) {
+  const kept = Object.entries(headers).filter(([name]) => !name.startsWith('sec-praline-'));
+  const hops = [headers['x-forwarded-for'] ?? [], isLoopback(remoteAddress) ? [] : remoteAddress].flat();
+  return {
+    ...Object.fromEntries(kept),
+    ...(hops.length > 0 && { 'x-forwarded-for': hops.join(', ') }),
+    'sec-praline-relay': listener,
+  };
+}
+
+/** @type {(socket: import('node:stream').Duplex, status: number, reason: string) => void} */
+function refuseUpgrade(socket, status, reason) {
+  const head = `HTTP/1.1 ${status} ${http.STATUS_CODES[status]}\r\nconnection: close\r\ncontent-type: text/plain`;
+  socket.end(`${head}\r\ncontent-length: ${Buffer.byteLength(reason)}\r\n\r\n${reason}`, () => socket.destroy());
+}
 
 /**
  * Joins two connections until one of them ends.
@@ -35,13 +62,12 @@ function join(client, node, logged = async () => {}) {
  * Creates the proxy for other machines.
  *
  * @param {Address} to
+ * @param {() => string} listener returns the IP address of the forwarded port
  */
-function proxy(to) {
+function proxy(to, listener) {
   /** @param {http.IncomingMessage} request */
-  const forward = ({ method, url, headers, socket }) => {
-    const marked = { ...headers, 'x-forwarded-for': socket.remoteAddress ?? 'unknown' };
-    return http.request({ ...to, method, path: url, headers: marked, agent: false });
-  };
+  const forward = (request) =>
+    http.request({ ...to, method: request.method, path: request.url, headers: relayHeaders(request, listener()), agent: false });
   const server = http.createServer((request, response) => {
     const outgoing = forward(request);
     outgoing.on('response', (answer) => {
@@ -62,7 +88,7 @@ function proxy(to) {
       node.write(early);
       join(client, node);
     });
-    outgoing.on('response', ({ statusCode, statusMessage }) => client.end(`HTTP/1.1 ${statusCode} ${statusMessage}\r\n\r\n`));
+    outgoing.on('response', async (answer) => refuseUpgrade(client, answer.statusCode ?? 502, await text(answer).catch(() => '')));
     outgoing.on('error', () => client.destroy());
     client.on('error', () => {}).on('close', () => outgoing.destroy());
     outgoing.end();
@@ -79,9 +105,9 @@ function proxy(to) {
  */
 async function relay(started, port, host, logged) {
   const target = started.then(
-    (address) => {
-      const to = { host: address.split(':')[0], port: Number(address.split(':')[1]) };
-      return { to, forOthers: proxy(to) };
+    (node) => {
+      const to = { host: node.split(':')[0], port: Number(node.split(':')[1]) };
+      return { to, forOthers: proxy(to, () => address.address) };
     },
     () => undefined,
   );
@@ -92,16 +118,16 @@ async function relay(started, port, host, logged) {
     client.on('error', () => {});
     const node = await target;
     if (!node || client.destroyed) return void client.destroy();
-    const { remoteAddress = '', remoteFamily } = client;
-    if (LOOPBACK.check(remoteAddress, remoteFamily === 'IPv6' ? 'ipv6' : 'ipv4')) join(client, connect(node.to), logged);
+    if (isLoopback(client.remoteAddress ?? '')) join(client, connect(node.to), logged);
     else node.forOthers.emit('connection', client);
   });
   await once(server.listen(port, host), 'listening');
+  const address = /** @type {net.AddressInfo} */ (server.address());
   const stop = () => {
     for (const client of clients) client.destroy();
     return new Promise((resolve) => server.close(resolve));
   };
-  return { address: server.address(), stop, server, clients };
+  return { address, stop, server, clients };
 }
 
-module.exports = { relay };
+module.exports = { isLoopback, refuseUpgrade, relay, relayHeaders };

@@ -26,6 +26,9 @@ const SECRET_FLAGS = [
   { variable: 'PRALINE_NETWORKS', names: ['--networks'], isList: true },
 ];
 
+/** The flags whose values go to a fork's provider. */
+const FORK_SECRET_FLAGS = SECRET_FLAGS.filter(({ variable }) => /^PRALINE_FORK_(?!URL)/.test(variable)).flatMap(({ names }) => names);
+
 /** The flags that choose the mnemonic. The node refuses two of them, but only as flags. */
 const MNEMONIC_FLAG = /^(-[md]|--(wallet\.)?(mnemonic[a-z-]*|seed|deterministic))$/;
 const PATH_FLAGS = ['--rpc-endpoint', '--server.rpcEndpoint'];
@@ -64,8 +67,16 @@ function splitSecrets(given) {
  * @param {string[]} flags
  */
 function privatePath(flags) {
-  if (flagValue(flags, ADDRESS_FLAGS) === undefined) return `/secret/${randomBytes(16).toString('hex')}`;
-  return flagValue(flags, PATH_FLAGS)?.replace(/\/$/, '') ?? '';
+  return flagValue(flags, ADDRESS_FLAGS) === undefined ? `/secret/${randomBytes(16).toString('hex')}` : chosenPath(flags);
 }
 
-module.exports = { privatePath, splitSecrets };
+/** Returns the path that the user's flags choose for the node, if any. */
+const chosenPath = (/** @type {string[]} */ flags) => flagValue(flags, PATH_FLAGS)?.replace(/\/$/, '') ?? '';
+
+/** Makes a secret with which this program proves to be the owner: the variable for its nodes, and the header for its requests. */
+function makeOwner() {
+  const secret = randomBytes(32).toString('hex');
+  return { env: { PRALINE_OWNER_SECRET: secret }, headers: { 'sec-praline-owner': secret } };
+}
+
+module.exports = { FORK_SECRET_FLAGS, chosenPath, makeOwner, privatePath, splitSecrets };

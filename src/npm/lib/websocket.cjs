@@ -4,7 +4,7 @@
 
 /**
  * Reports the events `open`, `message`, `error` and, at last, `end`.
- * @param {{url: string, origin: string, createConnection?: Function}} options
+ * @param {{url: string, headers: Record<string, string>, createConnection?: Function}} options
  * @param {(event: string, value?: unknown) => void} emit
  */
 function openWebSocket({ url, ...options }, emit) {

@@ -2,7 +2,9 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { freePorts } from '../../clients/lib/serve.mjs';
 import { startNode } from '../node.mjs';
+import { callsAs } from './callers.mjs';
 
 const BASICS = ['--no-compile', 'specs/basics.cjs'];
 
@@ -29,6 +31,18 @@ export function testInternals(current, major, { hasWrappers = major === 2 } = {}
     assert.match(output, /client: (?!.*praline)/);
     if (major === 2) assert.match(output, /nothing is patched/);
     assertWrapped(output);
+  });
+
+  test("`hardhat node` refuses a foreign page, and gives a local one only a page's rights", async (t) => {
+    const port = await freePorts(1);
+    const program = current().begin(['node', '--hostname', '127.0.0.1', '--port', `${port}`]);
+    t.after(() => program.stop());
+    await program.until(/Account #19/g);
+    assert.deepEqual(await callsAs(port, { origin: 'https://foreign.example' }, 'eth_chainId'), [403, 403]);
+    assert.deepEqual(await callsAs(port, { origin: 'http://localhost:3000' }, 'eth_chainId'), ['ok', 'ok']);
+    assert.deepEqual(await callsAs(port, { origin: 'http://localhost:3000' }, 'cluster_devKeys'), [4100, 4100]);
+    assert.deepEqual(await callsAs(port, {}, 'cluster_devKeys'), ['ok', 'ok']);
+    assert.doesNotMatch(program.output, /cannot guard/);
   });
 
   if (major === 2) {

@@ -2,19 +2,24 @@
 
 'use strict';
 
+const { AsyncLocalStorage } = require('node:async_hooks');
 const { EventEmitter } = require('node:events');
 const { isDeepStrictEqual } = require('node:util');
 const { PORT_FLAGS, SAVING, among } = require('../branch-flags.cjs');
 const { hasHistory } = require('../defaults.cjs');
+const { FORK_SECRET_FLAGS } = require('../secrets.cjs');
 const { setTimeout } = require('../timers.cjs');
+const { Clients, LOCAL, currentClient } = require('./clients.cjs');
 const { ChainError, ProviderError, SolidityError, hardhatError } = require('./errors.cjs');
 const { beforeRequest, currentTest, saveFailures } = require('./failed-tests.cjs');
-const { branchFor, flagsForTests, logged, ownNodeFor, providerAt } = require('./nodes.cjs');
+const { QUIET, branchFor, flagsForTests, logged, ownNodeFor, providerAt } = require('./nodes.cjs');
 const { chosenDate, configOf, intervalOf, warn } = require('./settings.cjs');
 const { ConsolePrinter, hex, warnOfLostLogs } = require('./traces.cjs');
 
 /**
  * @typedef {import('./settings.cjs').Network} Network
+ *
+ * @typedef {import('./clients.cjs').Client} Client
  *
  * @typedef {object} Project
  * @property {import('./settings.cjs').Paths} paths
@@ -24,6 +29,8 @@ const { ConsolePrinter, hex, warnOfLostLogs } = require('./traces.cjs');
  *
  * @typedef {object} Place where a chain runs
  * @property {string} address
+ * @property {string} node the address of its node
+ * @property {Record<string, string>} [headers] the proof of the owner, if the address has no secret path
  * @property {ReturnType<typeof providerAt>} provider
  * @property {() => Promise<unknown>} end deletes the branch, or stops the node
  */
@@ -36,18 +43,38 @@ const STEADY = new Set(['eth_chainId', 'eth_accounts', 'net_version', 'web3_clie
 const POOL_POLL_MS = 200;
 const INVALID_PARAMS = -32602;
 
-/** Whether the task `node` has begun, and has no chain yet. */
-let isNextServed = false;
-const serveNextChain = () => void (isNextServed = true);
+/** The flags that take rights from local programs, or whose secrets a new node would send to any URL. */
+const GUARDING = ['--anonymous', '--no-cheats', ...FORK_SECRET_FLAGS];
+
+/** @type {{isPublic: boolean, chain?: HardhatChain} | undefined} The task `node`, with its chain once that has started. */
+let serving;
+const serveNextChain = (/** @type {boolean} */ isPublic) => void (serving = { isPublic });
+const servedChain = () => serving?.chain;
+
+/** @type {AsyncLocalStorage<{chain?: HardhatChain}>} */
+const search = new AsyncLocalStorage();
+
+/** Returns the chain below the wrappers of a provider of Hardhat, if it has one. */
+async function chainBehind(/** @type {{request(call: object): Promise<unknown>}} */ provider) {
+  /** @type {{chain?: HardhatChain}} */
+  const found = {};
+  // Another network may not know the method.
+  await search.run(found, () => provider.request({ method: 'hardhat_getStackTraceFailuresCount' })).catch(() => {});
+  return found.chain;
+}
 
 /** An EIP-1193 provider with the events of Hardhat's. The first request starts it. */
 class HardhatChain extends EventEmitter {
+  /** Whether other machines can reach a server of this chain. */
+  isPublic = false;
   #name;
   #network;
   #project;
-  /** @type {(Place & {quiet: Place['provider'], printer: InstanceType<typeof ConsolePrinter>}) | undefined} */
+  /** @type {(Place & {quiet: Place['provider'], clients: InstanceType<typeof Clients>, printer: InstanceType<typeof ConsolePrinter>}) | undefined} */
   #place;
   #isServed = false;
+  /** @type {Client | undefined} The client of a request that names none. Without one, it is the owner's. */
+  #defaultClient;
   /** @type {Promise<unknown>} */
   #last = Promise.resolve();
   #steady = new Map();
@@ -68,18 +95,34 @@ class HardhatChain extends EventEmitter {
 
   /** @param {{method: string, params?: any}} request */
   async request({ method, params = [] }) {
+    const found = search.getStore();
+    if (found) found.chain = this;
     // Hardhat 2 asks one of these before it sets its exit code, so they must not wait for a test's
     // request.
     if (ANSWERS.has(method)) return ANSWERS.get(method);
     const test = currentTest();
+    const client = currentClient.getStore() ?? this.#defaultClient;
     try {
-      return await this.#inTurn(() => this.#answer(method, params, test));
+      return await this.#inTurn(() => this.#answer(method, params, test, client));
     } catch (error) {
       if (error instanceof SolidityError) Object.assign(error, this.#project.failure);
       // Only here the stack has the frames of the test.
       if (error instanceof ChainError) error.retrace();
       throw error;
     }
+  }
+
+  /** @type {InstanceType<typeof Clients>['admit']} Asks the node about a client of Hardhat's server. */
+  admit(request, transport, listener) {
+    return this.#inTurn(async () => {
+      const { clients } = this.#place ?? (await this.#enter(this.#network.forking));
+      return clients.admit(request, transport, listener);
+    });
+  }
+
+  /** Ends the owner's rights for `hardhat node`, in case its server or a wrapper loses track of a client. */
+  expectClients() {
+    if (this.#isServed) this.#defaultClient = LOCAL;
   }
 
   /** hardhat-tracer calls this method of Hardhat's provider. */
@@ -109,12 +152,14 @@ class HardhatChain extends EventEmitter {
     return (logged.has(this) ? quiet : provider).request({ method, params });
   };
 
-  /** @type {(method: string, params: any[], test: ReturnType<typeof currentTest>) => Promise<any>} */
-  async #answer(method, params, test) {
+  /** @type {(method: string, params: any[], test: ReturnType<typeof currentTest>, client?: Client) => Promise<any>} */
+  async #answer(method, params, test, client) {
     const request = await beforeRequest(this.#call, method, params);
-    if (method === 'hardhat_reset') return this.#reset(params[0]?.forking);
-    const { provider, printer } = this.#place ?? (await this.#enter(this.#network.forking));
-    if (this.#steady.has(method)) return JSON.parse(this.#steady.get(method));
+    if (method === 'hardhat_reset') return this.#reset(params[0]?.forking, client);
+    const { printer } = this.#place ?? (await this.#enter(this.#network.forking));
+    const provider = this.#providerOf(client);
+    const steady = this.#steady.get(method);
+    if (steady?.provider === provider) return JSON.parse(steady.text);
     let result;
     try {
       result = await provider.request({ method, params });
@@ -126,7 +171,7 @@ class HardhatChain extends EventEmitter {
       if (method === 'eth_call' && !this.#network.throwOnCallFailures) return error.data;
       throw error;
     }
-    if (STEADY.has(method)) this.#steady.set(method, JSON.stringify(result));
+    if (STEADY.has(method)) this.#steady.set(method, { provider, text: JSON.stringify(result) });
     else if (!method.startsWith('eth_')) this.#steady.clear();
     if (method === 'hardhat_setLoggingEnabled') this.#setLogging(params[0]);
     if (method === 'evm_revert' || method === 'baseline_restore') this.emit('hardhatNetworkRevertSnapshot');
@@ -136,6 +181,24 @@ class HardhatChain extends EventEmitter {
     return result;
   }
 
+  /**
+   * @param {Client} [client]
+   * @returns {Place['provider']}
+   */
+  #providerOf(client) {
+    const { provider, clients } = /** @type {any} */ (this.#place);
+    return client ? clients.providerOf(client) : provider;
+  }
+
+  /** Passes on the events of a connection's subscriptions. */
+  #listenTo(/** @type {Place['provider']} */ provider) {
+    provider.on('message', (message) => {
+      this.emit('notification', message.data);
+      this.emit('message', message);
+    });
+    return provider;
+  }
+
   #setLogging(/** @type {boolean} */ isOn) {
     this.#network.loggingEnabled = isOn;
     logged[isOn ? 'add' : 'delete'](this);
@@ -143,27 +206,32 @@ class HardhatChain extends EventEmitter {
 
   /** Moves to a new chain. If that fails, the present one stays. */
   async #enter(/** @type {Network | undefined} */ forking) {
-    this.#isServed ||= isNextServed;
-    isNextServed = false;
+    if (serving && !serving.chain) {
+      serving.chain = this;
+      this.#isServed = true;
+      this.isPublic = serving.isPublic;
+    }
 
     const { paths, flags, decodeLogs } = this.#project;
     const order = {
       name: this.#name,
-      config: configOf({ ...this.#network, forking }, paths, this.#isServed ? 'both' : 'parent'),
+      config: configOf({ ...this.#network, forking, isPublic: this.isPublic }, paths, this.#isServed ? 'both' : 'parent'),
       flags: this.#isServed ? flags : flagsForTests(flags, paths.root),
       root: paths.root,
       block: forking?.enabled ? forking.blockNumber?.toString() : undefined,
     };
     const place = await (this.#isServed ? this.#startNode(order, forking) : this.#makeBranch(order, forking?.enabled));
-    place.provider.on('message', (message) => {
-      this.emit('notification', message.data);
-      this.emit('message', message);
-    });
+    this.#listenTo(place.provider);
 
     await this.#leave();
     this.#setLogging(this.#network.loggingEnabled);
     if (this.#network.loggingEnabled) await place.provider.send('hardhat_setLoggingEnabled', [true]);
-    return (this.#place = { ...place, quiet: providerAt(place.address, true), printer: new ConsolePrinter(this.#call, decodeLogs) });
+    return (this.#place = {
+      ...place,
+      quiet: providerAt(place.address, { ...place.headers, ...QUIET }),
+      clients: new Clients(place.node, (headers) => this.#listenTo(providerAt(place.address, headers))),
+      printer: new ConsolePrinter(this.#call, decodeLogs),
+    });
   }
 
   /** @type {(order: import('./nodes.cjs').Order, forking?: Network) => Promise<Place>} */
@@ -172,12 +240,13 @@ class HardhatChain extends EventEmitter {
       // The directory of a fork may lack the config's settings for a plain chain, as those of 0.9
       // do.
       if (!forking?.enabled || !/ was made with /.test(error.message)) throw error;
-      const config = configOf({ ...this.#network, forking }, this.#project.paths, 'fork');
+      const config = configOf({ ...this.#network, forking, isPublic: this.isPublic }, this.#project.paths, 'fork');
       return ownNodeFor({ ...order, config }).catch(() => Promise.reject(error));
     });
     console.log(`Praline's block explorer is at http://${node.address}`);
     const end = () => node.provider.disconnect().then(() => node.process.stop());
-    return { address: node.address, provider: providerAt(node.address), end };
+    const { address, headers } = node;
+    return { address, node: address, headers, provider: providerAt(address, headers), end };
   }
 
   /** @type {(order: import('./nodes.cjs').Order, isFork: boolean) => Promise<Place>} */
@@ -206,7 +275,7 @@ class HardhatChain extends EventEmitter {
       const node = providerAt(made.address);
       return node.request({ method: 'branch_delete', params: [made.name] }).finally(() => node.disconnect());
     };
-    return { address, provider, end };
+    return { address, node: made.address, provider, end };
   }
 
   /** While transactions wait, prints the `console.log` of blocks that no request mines, such as those of an interval. */
@@ -222,20 +291,21 @@ class HardhatChain extends EventEmitter {
 
   async #leave() {
     if (!this.#place) return;
-    const { provider, quiet, end } = this.#place;
+    const { provider, quiet, clients, end } = this.#place;
     this.#place = undefined;
     this.#steady.clear();
     logged.delete(this);
-    await Promise.all([provider.disconnect(), quiet.disconnect()]);
+    await Promise.all([provider.disconnect(), quiet.disconnect(), clients.disconnect()]);
     await end();
   }
 
   /** As in Hardhat, a reset without `forking` leaves a fork. */
-  async #reset(/** @type {Network | undefined} */ forking) {
-    const obstacle = await this.#obstacleToNewNode();
+  async #reset(/** @type {Network | undefined} */ forking, /** @type {Client | undefined} */ client) {
+    const obstacle = this.#obstacleFor(client) ?? (await this.#obstacleToNewNode());
     if (this.#place && obstacle) {
       this.#checkHeaders(forking, obstacle);
-      await this.#place.provider.send('hardhat_reset', [{ forking }]).catch((refusal) => Promise.reject(new ProviderError(refusal)));
+      const reset = this.#providerOf(client).request({ method: 'hardhat_reset', params: [{ forking }] });
+      await reset.catch((refusal) => Promise.reject(new ProviderError(refusal)));
       this.#steady.clear();
     } else {
       await this.#checkBaseline();
@@ -243,6 +313,14 @@ class HardhatChain extends EventEmitter {
     }
     this.emit('hardhatNetworkReset');
     return true;
+  }
+
+  /** The plugin would replace the chain as its owner, so the node must judge a client that may lack rights. */
+  #obstacleFor(/** @type {Client | undefined} */ client) {
+    if (!client) return undefined;
+    if (client.kind !== LOCAL.kind || client.authorization) return 'a web page, another machine or a token';
+    const [flag] = among(this.#project.flags, GUARDING);
+    return flag && `\`${flag}\``;
   }
 
   /** A second node could not share the files or the port of the first one, and would lack its other chains. */
@@ -272,4 +350,4 @@ class HardhatChain extends EventEmitter {
   }
 }
 
-module.exports = { HardhatChain, serveNextChain };
+module.exports = { HardhatChain, chainBehind, serveNextChain, servedChain };

@@ -1,5 +1,6 @@
-// Starts one private node for each config, which ends with this process. Tests get branches of it,
-// and `hardhat node` gets the main chain of a node of its own.
+// Starts one private node for each config, which ends with this process. Tests get branches of it.
+// `hardhat node` gets the main chain of a node of its own. That one needs no secret path, because
+// Hardhat's port gives local programs the same rights, and its clients must reach the URLs of branches.
 //
 // While a run is measured, the process of its task starts the nodes of the workers, too, so that the counts outlive them.
 
@@ -13,7 +14,7 @@ const { bridge } = require('../bridge.cjs');
 const { post } = require('../network.cjs');
 const { NodeProcess, makeFolder, removeFolder } = require('../node-process.cjs');
 const { Provider } = require('../provider.cjs');
-const { privatePath } = require('../secrets.cjs');
+const { chosenPath, makeOwner, privatePath } = require('../secrets.cjs');
 const { warn, withoutOwnSettings } = require('./settings.cjs');
 
 /** The variable with the URL at which workers ask for a node. */
@@ -27,7 +28,7 @@ const OWNER = 'PRALINE_HARDHAT_OWNER';
  * @property {string} root the project's directory
  * @property {string} [block] the block of a fork
  *
- * @typedef {{name: string, address: string, block?: string, process: InstanceType<typeof NodeProcess>, provider: InstanceType<typeof Provider>}} Node
+ * @typedef {{name: string, address: string, block?: string, headers: Record<string, string>, process: InstanceType<typeof NodeProcess>, provider: InstanceType<typeof Provider>}} Node
  * @typedef {{nodes: Map<string, Promise<Node>>, flags: string[]}} Group nodes by their order, and the flags that they share
  */
 
@@ -39,17 +40,19 @@ let measured;
 /** @type {Set<object>} The chains with `loggingEnabled`. Without any, no node's output is shown. */
 const logged = new Set();
 
+/** The mark of requests that a node does not print. */
+const QUIET = { 'sec-praline-quiet': '1' };
+
 /**
- * Returns a provider of a node or a branch that runs. A node prints no request of its own origin.
- * @type {(address: string, isQuiet?: boolean) => InstanceType<typeof Provider>}
+ * Returns a provider of a node or a branch that runs.
+ * @type {(address: string, headers?: Record<string, string>) => InstanceType<typeof Provider>}
  */
-function providerAt(address, isQuiet = false) {
-  const origin = isQuiet ? new URL(`http://${address}`).origin : '';
-  return new Provider({ start: async () => address, stop() {}, options() {}, initialAccounts() {}, delaysEvents: false, origin });
+function providerAt(address, headers) {
+  return new Provider({ start: async () => address, stop() {}, options() {}, initialAccounts() {}, delaysEvents: false, headers });
 }
 
-/** @type {(order: Order, flags: string[]) => Promise<Node>} */
-async function start({ name, config, flags, root, block }, shared) {
+/** @type {(order: Order, flags: string[], path: string) => Promise<Node>} */
+async function start({ name, config, flags, root, block }, shared, path) {
   const folder = makeFolder();
   try {
     const file = join(folder, 'config.toml');
@@ -60,16 +63,22 @@ async function start({ name, config, flags, root, block }, shared) {
       const shown = logged.size > 0 ? withoutOwnSettings(line, flags) : undefined;
       if (shown !== undefined) console.log(shown);
     };
-    const child = new NodeProcess(args, { cwd: root, onLine, path: privatePath(flags) });
+    const owner = makeOwner();
+    // With an endpoint, `--keep-wallets` ignores the node's port, which differs in each run.
+    const endpoint = among(flags, PORT_FLAGS).length === 0 && { PRALINE_RPC_ENDPOINT: '/' };
+    const env = { ...owner.env, ...endpoint, PRALINE_CONFIG_KEYS: 'hidden' };
+    const child = new NodeProcess(args, { cwd: root, env, onLine, path });
     createInterface(child.child.stderr).on('line', (line) => {
       const shown = withoutOwnSettings(line, flags);
-      if (shown?.startsWith('Warning: ')) warn(shown.replace('Warning: ', ''));
+      if (!shown?.startsWith('Warning: ')) return;
+      const isAdvice = /^Warning: refused .*`--allow/.test(shown);
+      warn(shown.replace('Warning: ', '') + (isAdvice ? ". The flag belongs in `praline.flags` of Hardhat's config" : ''));
     });
     const address = await child.started;
     child.hold(false);
-    const provider = providerAt(address, true);
+    const provider = providerAt(address, { ...owner.headers, ...QUIET });
     if (among(flags, ['--log-file']).length === 0) await provider.send('hardhat_setLoggingEnabled', [false]);
-    return { name, address, block, process: child, provider };
+    return { name, address, block, headers: owner.headers, process: child, provider };
   } finally {
     removeFolder(folder);
   }
@@ -80,7 +89,7 @@ async function start({ name, config, flags, root, block }, shared) {
  * @param {Order} order
  */
 async function ownNodeFor(order) {
-  const node = await start(order, measured?.flags ?? []);
+  const node = await start(order, measured?.flags ?? [], chosenPath(order.flags));
   measured?.nodes.set(node.address, Promise.resolve(node));
   for (const signal of among(order.flags, SAVING).length > 0 ? ['SIGINT', 'SIGTERM'] : []) {
     const stop = async () => {
@@ -127,7 +136,7 @@ async function branchFor(order) {
   const { nodes, flags } = measured ?? plain;
   const key = JSON.stringify([order.config, order.flags, order.root]);
   const known = nodes.get(key);
-  const node = known ?? start(order, flags);
+  const node = known ?? start(order, flags, privatePath(order.flags));
   nodes.set(key, node);
   // A failed start is tried again, because the upstream node of a fork may be back.
   node.catch(() => nodes.delete(key));
@@ -156,4 +165,4 @@ async function withNodes(flags, action) {
   }
 }
 
-module.exports = { branchFor, flagsForTests, logged, ownNodeFor, providerAt, withNodes };
+module.exports = { QUIET, branchFor, flagsForTests, logged, ownNodeFor, providerAt, withNodes };

@@ -137,6 +137,8 @@ function configOf(network, paths, use) {
     fork: defined({ ...(forking?.enabled && { url: forking.url, headers }), ...(mayFork && forked) }),
     server: {
       like: 'hardhat',
+      // Hardhat signs for whoever reaches its `--hostname`.
+      ...(network.isPublic && { anonymous: 'cheat' }),
       throw_on_transaction_failures: network.throwOnTransactionFailures,
       // Hardhat's chains have no such limits, and few suites close their connections.
       branches_max: MANY,
