@@ -34,6 +34,7 @@
 clients='build clients-install'
 projects="$clients projects-install"
 peers="$projects peers-install"
+guards="$peers ganache-install browser proxy ~chromium"
 
 step tab-release             weekly  build           1000 '+rust tabs npm'                  embed_release_tab
 step build                   named   build            900 '+rust'                           cargo test --locked --workspace --no-run
@@ -45,9 +46,11 @@ step tab                     named   install          450 '+rust'               
 step clients-install         named   install           10 ''                                install_clients
 step pip                     named   install            1 '+python'                         install_python_clients
 step pytest                  named   install            1 'pip'                             install_python_packages requirements-pytest.txt
+step sockets-install         named   install            1 'pip'                             install_python_packages requirements-sockets.txt
 step vyper                   named   install            1 'pip'                             install_python_packages requirements-vyper.txt
 step recipes-install         named   install            1 ''                                scripts/npm_install.sh tests/recipes
 step npm-install             named   install            1 ''                                scripts/npm_install.sh tests/npm
+step ganache-install         named   install            1 ''                                scripts/npm_install.sh tests/npm/ganache
 step projects-install        named   install           10 ''                                node tests/projects/install.mjs
 step mocked-install          named   install            1 'projects-install'                node tests/projects/install.mjs mocked
 step peers-install           named   install            1 ''                                install_peers
@@ -64,8 +67,9 @@ step seeds                   preview alone             30 'build +rust'         
 step rust                    second  alone           1650 "$clients proxy +rust"            test_rust
 step upgrade                 second  alone             20 'build old +rust'                 test_upgrade
 step page                    long    alone            420 "$projects browser proxy ~chromium retry" node tests/clients/page/run.mjs
-step tabs                    second  alone            170 "$clients tab browser ~chromium retry" test_tabs
+step tabs                    second  alone            220 "$clients tab browser ~chromium retry" test_tabs
 step gateway                 second  alone            280 "$projects pip proxy ~go"         test_gateway
+step secrets                 second  alone             60 "$guards"                         test_files ../clients/guards/secrets.test.mjs
 step apps                    long    alone            100 "$projects browser ~chromium retry" test_apps
 step everyday                long    alone            110 "$peers recipes-install pytest browser ~chromium retry" test_everyday_failures
 step gateway-faults          weekly  alone           1400 "$projects pip ~go"               test_gateway_for_long
@@ -88,12 +92,13 @@ step drop-in                 long    shared:projects  450 "$projects recipes-ins
 step projects-on-one         turns   shared:projects   30 "$projects retry"                 node tests/projects/run.mjs one
 step clients-on-three        first   shared           170 "$clients pip"                    test_clients three
 step wheel                   second  shared           300 "$clients +python retry"          tests/python/run.sh
-step plugin                  long    shared           300 "$peers retry"                    test_files plugin/{test,{failures,node}.test}.mjs
+step plugin                  long    shared           300 "$peers retry"                    test_files plugin/{test,{failures,node,guards}.test}.mjs
 step like                    long    shared           250 "$peers retry"                    test_files like/{test,{options,habits,answers,combinations}.test}.mjs commands/test.mjs
 step npm                     second  shared           200 'build tab npm-install +python retry' test_npm
 step exit-codes              second  shared            60 "$peers mocked-install retry"     test_files mocked/{exits,vitest}.test.mjs
 step mocked                  long    shared           200 "$peers mocked-install retry"     test_files mocked/table.test.mjs
 step stand-ins               long    shared           140 "$peers retry"                    test_stand_ins
+step service-names           second  shared:go         70 "$guards recipes-install sockets-install ~go ~java ~linux retry" tests/clients/guards/run.sh
 step java                    second  shared            60 "$clients ~java"                  tests/java/run.sh
 step alerts                  second  shared             5 'build promtool ~promtool retry'  test_folder tests/clients/machines
 step script                  second  shared             5 ''                                test_folder tests/scripts
