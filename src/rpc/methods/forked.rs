@@ -11,12 +11,13 @@
 //!
 //! *Invariant.* No upstream data from after the fork block is used. Tags are replaced with numbers, and lookups by hash
 //! discard later results. A call at or after the fork block never reaches the provider, which sees
-//! only the keys that it reads.
+//! only the keys that it reads. No request with code, overrides or signed transactions reaches it.
 
 mod accounts;
 mod blocks;
 pub(crate) mod logs;
 mod network;
+mod privacy;
 mod traces;
 
 use super::table::{Concurrency, Method, Reach};
@@ -75,7 +76,7 @@ async fn run_on_fork(method: &Method, call: Call, params: Option<&str>) -> RpcRe
         let passed = match reach {
             Reach::Own => None,
             Reach::State | Reach::Body => blocks::earlier(method, &call, &parsed).await?,
-            Reach::Mined => earlier_transaction(method.names[0], &call, &parsed).await?,
+            Reach::Mined => earlier_transaction(method, &call, &parsed).await?,
             _ if too_large.is_some() => {
                 return Err(RpcError::invalid_params(too_large.unwrap_or_default()));
             }
@@ -102,10 +103,11 @@ fn earliest(view: &praline_chain::view::View) -> u64 {
 
 /// Forwards a request about a transaction from before the fork. Returns `None` if it must be served locally.
 async fn earlier_transaction(
-    name: &str,
+    method: &Method,
     call: &Call,
     params: &Params<'_>,
 ) -> Result<Option<Json>, RpcError> {
+    let name = method.names[0];
     let Some(Ok(hash)) = params.input(0).map(B256::read) else {
         return Ok(None);
     };
@@ -127,6 +129,7 @@ async fn earlier_transaction(
     if !is_before(call, &json!([hash]), "eth_getTransactionByHash", fork).await? {
         return Ok(None);
     }
+    privacy::check(method, params)?;
     pass(call, name, text(params, None)).await.map(Some)
 }
 

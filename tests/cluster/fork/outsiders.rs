@@ -139,6 +139,40 @@ async fn rehearse(node: &mut Chain, proxy: &Proxy) {
     }
 }
 
+/// Asks about blocks for which only the provider has the state.
+async fn ask_about_the_past(node: &mut Chain, proxy: &Proxy) {
+    let forked = node.call("eth_blockNumber", json!([])).await;
+    let first = node
+        .call("eth_getBlockByNumber", json!(["0x1", false]))
+        .await;
+    let call = json!({"from": FIRST, "to": READER, "data": word(0) + PLAN, "gas": "0x20000"});
+    let raw = node.call("eth_signTransaction", json!([call])).await["raw"].take();
+    let code = format!("0x{PLAN}");
+    let overrides = json!({READER: {"code": code}});
+    let bundle = json!({"txs": [raw], "blockNumber": "0x2", "stateBlockNumber": "0x1"});
+    let within = json!({"blockNumber": forked, "transactionIndex": 0});
+    proxy.seen();
+    for (method, params) in [
+        ("eth_call", json!([{"to": READER}, "0x1", overrides])),
+        (
+            "eth_call",
+            json!([{"to": READER}, {"blockHash": first["hash"]}, overrides]),
+        ),
+        ("eth_estimateGas", json!([{"data": code}, "earliest"])),
+        ("eth_callBundle", json!([bundle])),
+        ("eth_callMany", json!([[{"transactions": [call]}], within])),
+        ("trace_rawTransaction", json!([raw, ["trace"], "0x1"])),
+    ] {
+        let error = node.error(method, params).await;
+        assert!(error.contains("--fork-block-number"), "{method}: {error}");
+    }
+    for call in proxy.seen().into_iter().flat_map(|request| request.calls) {
+        assert!(!call.to_string().contains(PLAN), "{call}");
+    }
+    let plain = json!([{"to": READER, "data": word(0)}, "0x1", {}]);
+    assert_eq!(node.call("eth_call", plain).await, "0x");
+}
+
 #[tokio::test]
 async fn outsiders_get_nothing_from_any_method_or_route() {
     let dir = tempfile::tempdir().unwrap();
@@ -160,6 +194,7 @@ async fn outsiders_get_nothing_from_any_method_or_route() {
         assert_refuses_all(port, FOREIGN, 403, "").await;
     }
     assert!(proxy.seen().is_empty());
+    ask_about_the_past(&mut node, &proxy).await;
     rehearse(&mut node, &proxy).await;
     let advice = "`--allow-origin https://evil.example`";
     assert_eq!(open.printed().matches(advice).count(), 1);

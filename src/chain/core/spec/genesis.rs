@@ -118,7 +118,7 @@ pub(crate) fn system_contracts(spec: &ChainSpec, rules: &ForkRules) -> Vec<(Addr
 }
 
 /// The address of the CREATE2 deployer that Foundry's scripts need. anvil has it from the start, too.
-const DETERMINISTIC_DEPLOYER: Address =
+pub const DETERMINISTIC_DEPLOYER: Address =
     alloy::primitives::address!("4e59b44847b379578588920ca78fbf26c0b4956c");
 /// The deployer's code: CREATE2 with the first word as salt and the rest as init code.
 const DETERMINISTIC_DEPLOYER_CODE: Bytes = alloy::primitives::bytes!(

@@ -16,6 +16,7 @@ mod unread_keys;
 
 pub use forks::{BlobSchedule, ForkOrderError, ForkRules, ForkSchedule};
 pub use gas::{CALL_GAS_MIN, GasCaps};
+pub use genesis::DETERMINISTIC_DEPLOYER;
 pub use genesis_json::{AnvilGenesis, GenesisJson};
 pub use geth::{GenesisFile, GenesisFileError};
 pub use hardfork::{Hardfork, UnknownHardfork};

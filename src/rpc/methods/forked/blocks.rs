@@ -1,6 +1,9 @@
 //! Forwards requests for upstream blocks. The block parameter of a method is found by its type.
 
-use super::network::{fork_of, hex, is_before, pass, text};
+use super::{
+    network::{fork_of, hex, is_before, pass, text},
+    privacy,
+};
 use crate::{
     context::call::Call,
     methods::table::{Method, Parameter, Reach},
@@ -103,13 +106,17 @@ pub(super) async fn earlier(
                 // The block is unknown upstream, or was mined there after the fork block.
                 return Ok(None);
             }
+            privacy::check(method, params)?;
             return pass(call, name, text(params, None)).await.map(Some);
         }
     };
-    let is_state = method.reach == Some(Reach::State) && !place.is_within(params);
-    if number > fork.number || (number == fork.number && is_state) {
+    if number == fork.number && place.is_within(params) {
+        return Err(privacy::refusal("a call in the forked block"));
+    }
+    if number > fork.number || (number == fork.number && method.reach == Some(Reach::State)) {
         return Ok(None);
     }
+    privacy::check(method, params)?;
     let wants_bodies = params.raw(1) == Some("true");
     if number == fork.number && name.starts_with("eth_getBlockBy") && !wants_bodies {
         let fork = view.chain().fork().map(|fork| fork.base.block_json());
