@@ -12,7 +12,7 @@ const INDENT: &str = "    ";
 pub const LINE_AGAIN: &str = "\u{1b}[1A\u{1b}[2K";
 
 /// Formats a text of another program for the output.
-pub(super) fn quoted(text: &str) -> Cow<'_, str> {
+pub fn quoted(text: &str) -> Cow<'_, str> {
     if is_plain(text) && !text.contains('\n') {
         return Cow::Borrowed(text);
     }

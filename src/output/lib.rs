@@ -16,7 +16,7 @@ mod queue;
 mod style;
 mod time;
 
-pub use clean::LINE_AGAIN;
+pub use clean::{LINE_AGAIN, quoted};
 pub use events::Origin;
 pub use following::Following;
 pub use printer::{Format, Printer, Target};

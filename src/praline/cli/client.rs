@@ -1,7 +1,7 @@
 //! Connects the commands to a running node, by HTTP or HTTPS, and formats their errors.
 //!
 //! *Invariants.* A URL may hold a token, so no redirect is followed, and only HTTPS goes through a proxy. No error
-//! message of this module shows a token.
+//! message of this module shows a token, or lets a server's text control the terminal.
 
 use super::owner::Standing;
 use jsonrpsee::{
@@ -14,6 +14,7 @@ use jsonrpsee::{
     types::ErrorObjectOwned,
 };
 use praline_chain::tokens::hide;
+use praline_output::quoted;
 use praline_rpc::UNAUTHORIZED;
 use praline_types::is_loopback_host;
 use reqwest::{
@@ -42,15 +43,15 @@ pub(super) enum CallError {
     Timeout(u64),
     #[error("{0}")]
     Connect(String),
-    #[error("{0}; to trust a private authority, set `SSL_CERT_FILE` to its certificate")]
+    #[error("{}; to trust a private authority, set `SSL_CERT_FILE` to its certificate", quoted(.0))]
     Certificate(String),
     #[error("{0}")]
     Http(String),
-    #[error("the address is not that of a JSON-RPC server: {0}")]
+    #[error("the address is not that of a JSON-RPC server: {}", quoted(.0))]
     Json(String),
-    #[error("the node responded: {message}")]
+    #[error("the node responded: {}", quoted(message))]
     Rpc { code: i32, message: String },
-    #[error("the node responded with HTTP status {status}: {message}")]
+    #[error("the node responded with HTTP status {status}: {}", quoted(message))]
     Refused { status: u16, message: String },
 }
 

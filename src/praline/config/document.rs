@@ -155,7 +155,7 @@ impl Document {
         } else if let Some(field) = message.strip_prefix("missing field ") {
             Problem::MissingKey(field.trim_matches('`').to_owned())
         } else {
-            Problem::Type(message)
+            Problem::Type(without_value(message))
         };
         let place = Place::Line {
             file: self.name.clone(),
@@ -164,6 +164,17 @@ impl Document {
         };
         ConfigError::Invalid { place, problem }
     }
+}
+
+/// Removes the value from serde's `invalid type: string "x", expected y`. A value in the wrong place
+/// may be any secret, and the error names its line.
+fn without_value(message: String) -> String {
+    let parts = message.strip_prefix("invalid type: ");
+    let Some((found, expected)) = parts.and_then(|parts| parts.rsplit_once(", expected ")) else {
+        return message;
+    };
+    let kind = found.split(['"', '`']).next().unwrap_or_default();
+    format!("invalid type: {}, expected {expected}", kind.trim_end())
 }
 
 /// Returns the start of a key, or of the nearest table above it.

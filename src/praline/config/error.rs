@@ -52,7 +52,7 @@ pub(crate) enum ConfigError {
         reason: String,
     },
     /// A value is not valid.
-    #[error("{place}: {problem}")]
+    #[error("{place}: {}", without_secrets(&problem.to_string()))]
     Invalid {
         /// The location of the value.
         place: Place,
@@ -189,4 +189,20 @@ pub(crate) enum Problem {
     TwoPlaces,
     #[error("the ports from {port} on do not suffice for {members} members; choose a lower one")]
     PortRange { port: u16, members: usize },
+}
+
+/// Hides the quoted values in a message that look like a private key or a mnemonic.
+fn without_secrets(message: &str) -> String {
+    /// The digits of a key, and the words of the shortest mnemonic.
+    const KEY_DIGITS: usize = 64;
+    const PHRASE_WORDS: usize = 12;
+
+    let is_secret = |value: &str| {
+        let mut digits = value.split(|c: char| !c.is_ascii_hexdigit());
+        digits.any(|digits| digits.len() == KEY_DIGITS)
+            || value.split_whitespace().count() >= PHRASE_WORDS
+    };
+    let quoted = message.split(['"', '`']).skip(1).step_by(2);
+    let secrets = quoted.filter(|value| is_secret(value));
+    secrets.fold(message.to_owned(), |text, secret| text.replace(secret, "…"))
 }

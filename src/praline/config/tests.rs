@@ -71,7 +71,7 @@ fn every_wrong_value_is_named_with_file_line_and_key() {
         ),
         (
             "[chains]\nchain_id = 1",
-            "lab.toml:14: `chains.chain_id`: invalid type: integer `1`, expected a table `[chains.NAME]`; the main chain's keys belong in `[chain]`",
+            "lab.toml:14: `chains.chain_id`: invalid type: integer, expected a table `[chains.NAME]`; the main chain's keys belong in `[chain]`",
         ),
         (
             "[chan]\nchain_id = 1",
@@ -166,7 +166,7 @@ fn members_that_contradict_each_other_are_named() {
         (PAIRS[1].1, seed1, format!("lab.toml:12: `member.secret_key`: this secret key belongs to the public key {public1}, not to {public2}; they must be a pair from `praline keys`{LOST_KEY}")),
         (PAIRS[1].1, "12", "lab.toml:12: `member.secret_key`: a secret key has 128 hex digits (64 bytes: seed and public key) or 64 (the seed), this one has 2 characters".to_owned()),
         ("rpc = \"127.0.0.1:8546\"\n", "", "lab.toml:7: `member`: the key `rpc` is missing".to_owned()),
-        ("rpc = \"127.0.0.1:8546\"\n", "rpc = 8546\n", "lab.toml:10: `member.rpc`: invalid type: integer `8546`, expected a string".to_owned()),
+        ("rpc = \"127.0.0.1:8546\"\n", "rpc = 8546\n", "lab.toml:10: `member.rpc`: invalid type: integer, expected a string".to_owned()),
     ] {
         assert!(good.contains(old));
         // Only the second member is changed.
