@@ -134,7 +134,7 @@ pub trait Upstream: Send + Sync + fmt::Debug + 'static {
     /// Returns the scheme and host of the URL, without secrets; `None` without a URL.
     fn host(&self) -> Option<String>;
 
-    /// Returns the whole URL, including a key in it. Only a client that may read private keys may see it.
+    /// Returns the whole URL, including a key in it. Only the node's owner may see it.
     fn secret_url(&self) -> Option<String> {
         self.host()
     }

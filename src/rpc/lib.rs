@@ -36,6 +36,7 @@ mod testing;
 mod tests;
 
 pub use adapters::persona::Persona;
+pub use context::own_keys::GivenKeys;
 pub use context::{
     access::Anonymous,
     host::Host,

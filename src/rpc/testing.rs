@@ -223,13 +223,7 @@ impl Servers {
             let print = move |line: &str| said.lock().unwrap().push((index + 1, line.to_owned()));
             let mut config = RpcConfig {
                 console: Some(Print(Arc::new(print))),
-                owner: Some(crate::Owner::new(
-                    OWNER_SECRET,
-                    crate::OwnerHint {
-                        user: None,
-                        file: "owner.json".into(),
-                    },
-                )),
+                owner: Some(crate::Owner::new(OWNER_SECRET, || None)),
                 ..RpcConfig::new(Listen::Address(([127, 0, 0, 1], 0).into()))
             };
             config.settings.anonymous = Some(crate::Anonymous::Cheat);

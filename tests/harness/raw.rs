@@ -15,13 +15,18 @@ pub(crate) struct RawResponse {
 }
 
 /// Sends a request to a port on loopback. `route` is a verb and a path, and each of the `headers`
-/// ends with a line break.
+/// ends with a line break. The host is `localhost`, unless they begin with another one.
 pub(crate) async fn raw_request(port: u16, route: &str, headers: &str, body: &str) -> RawResponse {
     let stream = TcpStream::connect(("127.0.0.1", port)).await;
     let mut stream = BufReader::new(stream.expect("the server listens"));
     let length = body.len();
+    let host = if headers.starts_with("Host: ") {
+        ""
+    } else {
+        "Host: localhost\r\n"
+    };
     let request = format!(
-        "{route} HTTP/1.1\r\nHost: localhost\r\n{headers}Connection: close\r\n\
+        "{route} HTTP/1.1\r\n{host}{headers}Connection: close\r\n\
          Content-Length: {length}\r\n\r\n{body}"
     );
     let sent = stream.write_all(request.as_bytes()).await;

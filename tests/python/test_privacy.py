@@ -62,3 +62,13 @@ def test_the_process_list_has_no_secret(monkeypatch):
 def test_two_mnemonics_are_refused():
     with pytest.raises(PralineError, match="`mnemonic` cannot be used with `seed`"):
         PralineProvider(mnemonic=MNEMONIC, seed="other")
+
+
+def test_a_provider_owns_its_node_even_at_a_chosen_port(monkeypatch):
+    monkeypatch.setenv("PRALINE_ACCOUNT", f"{KEYS[0]},7")
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        port = free.getsockname()[1]
+    with PralineProvider(port=port, ipc=False) as provider, provider.branch() as branch:
+        clients = provider, branch, Web3.HTTPProvider(provider.url)
+        revealed = [KEYS[0] in json.dumps(client.make_request("cluster_devKeys", [])) for client in clients]
+    assert revealed == [True, True, False]

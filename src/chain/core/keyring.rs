@@ -205,6 +205,29 @@ impl Chain {
         self.keyring_entry(address).is_some()
     }
 
+    /// Returns whether the chain has the private key of an account, even of a locked one.
+    pub fn has_key(&self, address: Address) -> bool {
+        self.keyring_entry(address)
+            .is_some_and(|entry| entry.key.is_some())
+    }
+
+    /// Returns the accounts with their keys, except those that only a passphrase can decrypt.
+    pub fn held_keys(&self) -> Vec<DevAccount> {
+        let changed = &self.settings.keyring.changed;
+        let mut held = self.spec.accounts.clone();
+        held.retain(|account| {
+            let entry = changed.get(&account.address);
+            !account.key.is_zero() && entry.is_none_or(|entry| !entry.is_removed())
+        });
+        for (address, entry) in changed {
+            if let (Some(key), Form::Plain) = (entry.key, entry.form) {
+                let address = *address;
+                held.push(DevAccount { address, key });
+            }
+        }
+        held
+    }
+
     /// Checks that the account is unlocked or impersonated now.
     pub fn can_send(&self, address: Address, now_ms: u64) -> Result<(), Rejection> {
         if self.settings.is_impersonated(&address) {

@@ -1,11 +1,11 @@
 //! Lets a command act as the owner of a restricted node, if its user can read the node's secret.
 
-use crate::node::OwnerSecret;
+use crate::node::{OwnerSecret, hinted_file};
 use hyper::HeaderMap;
 use hyper_util::client::legacy::connect::HttpInfo;
 use praline_rpc::{Owner, OwnerHint};
 use reqwest::{Client, Url};
-use std::{fs, net::SocketAddr};
+use std::{fs, net::SocketAddr, path::Path};
 
 /// The size above which neither a hint nor a secret's file is read.
 const BYTES_MAX: u64 = 64 << 10;
@@ -26,7 +26,8 @@ impl Standing {
         let Some((hint, server)) = ask_for_hint(http, url).await else {
             return Self::default();
         };
-        let advice = match read_secret(&hint) {
+        let file = hinted_file(&hint);
+        let advice = match read_secret(&file) {
             Some(secret) if secret.is_for(server) => {
                 return Self {
                     headers: secret.headers(),
@@ -34,7 +35,7 @@ impl Standing {
                 };
             }
             Some(_) => "use the node's own URL instead of a proxy's".to_owned(),
-            None => match hint.user {
+            None => match user_of(&file) {
                 Some(user) => format!("run the command as the user `{}`", user.escape_debug()),
                 None => "run the command as the user who runs the node".to_owned(),
             },
@@ -65,11 +66,29 @@ async fn ask_for_hint(http: &Client, url: &Url) -> Option<(OwnerHint, SocketAddr
     Some((hint, server))
 }
 
-fn read_secret(hint: &OwnerHint) -> Option<OwnerSecret> {
+fn read_secret(file: &Path) -> Option<OwnerSecret> {
     // The server chooses the path, which may be that of a pipe or a device.
-    let metadata = fs::metadata(&hint.file).ok()?;
+    let metadata = fs::metadata(file).ok()?;
     if !metadata.is_file() || metadata.len() > BYTES_MAX {
         return None;
     }
-    serde_json::from_slice(&fs::read(&hint.file).ok()?).ok()
+    serde_json::from_slice(&fs::read(file).ok()?).ok()
+}
+
+/// Returns the name of the user to whom a file belongs.
+#[cfg(unix)]
+fn user_of(file: &Path) -> Option<String> {
+    use std::os::unix::fs::MetadataExt as _;
+    let id = fs::metadata(file).ok()?.uid().to_string();
+    let users = fs::read_to_string("/etc/passwd").ok()?;
+    users.lines().find_map(|line| {
+        let mut fields = line.split(':');
+        let name = fields.next()?;
+        (fields.nth(1)? == id).then(|| name.to_owned())
+    })
+}
+
+#[cfg(not(unix))]
+fn user_of(_file: &Path) -> Option<String> {
+    None
 }

@@ -92,7 +92,7 @@ pub struct Node {
     connector: Connector,
 }
 
-/// Makes the clients of a cluster, which have the owner's rights even if the cluster is restricted.
+/// Makes the clients of a cluster, which have the owner's rights.
 #[derive(Clone, derive_more::Debug)]
 #[debug("Connector")]
 struct Connector(hyper::HeaderMap);

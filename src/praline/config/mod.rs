@@ -23,6 +23,7 @@ mod members;
 mod original;
 mod own_keys;
 pub(crate) mod owners;
+mod parent;
 mod process;
 mod resolve;
 mod settings;
@@ -42,7 +43,8 @@ pub(crate) use genesis::GenesisSource;
 pub(crate) use identity::{
     SecretSource, parse_public_key, public_key_of, read_key_file, write_key_file,
 };
-pub(crate) use own_keys::{OwnKeys, is_published, is_well_known};
+pub(crate) use own_keys::{OwnKeys, is_published, is_well_known, well_known_among};
+pub(crate) use parent::{ConfigKeys, Parent, ParentError};
 pub(crate) use praline_output::{create_private, open_private};
 pub(crate) use praline_rpc::ServerConfig;
 pub(crate) use process::{DisplayConfig, FilesConfig, ProcessConfig};
@@ -196,6 +198,9 @@ pub(crate) struct Config {
     funded: Vec<Address>,
     /// The keys that are not meant for tests.
     pub(crate) own_keys: OwnKeys,
+    /// The owner's secret, if the program that starts the node has chosen it.
+    #[debug(skip)]
+    pub(crate) owner_secret: Option<String>,
     /// The keys that the file and the flags set, without any default.
     #[debug(skip)]
     written: Arc<toml::Table>,

@@ -94,6 +94,7 @@ pub(super) fn resolve(
         locked_accounts,
         funded: resolved.funded,
         own_keys,
+        owner_secret: settings.parent.owner_secret.clone(),
         written: Arc::new(written),
         replaced_windows: Vec::new(),
         keeps_real_clock: false,

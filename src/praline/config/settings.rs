@@ -4,6 +4,7 @@ use super::{
     document::{Document, Key},
     error::{ConfigError, Place, Problem},
     file::File,
+    parent::Parent,
     process::DisplayConfig,
 };
 use praline_rpc::Persona;
@@ -12,7 +13,19 @@ use toml::{Table, Value};
 
 /// The keys that flags and environment variables set. The last value of a key counts.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct Settings(Vec<Setting>);
+pub(crate) struct Settings {
+    list: Vec<Setting>,
+    pub(crate) parent: Parent,
+}
+
+impl FromIterator<Setting> for Settings {
+    fn from_iter<I: IntoIterator<Item = Setting>>(list: I) -> Self {
+        Self {
+            list: list.into_iter().collect(),
+            parent: Parent::default(),
+        }
+    }
+}
 
 #[derive(Clone, Debug, PartialEq)]
 struct Setting {
@@ -62,7 +75,7 @@ impl Settings {
     /// Sets a key (`chain.chain_id`), or removes it. Errors name the `flag`.
     pub(crate) fn set(&mut self, key: &'static str, value: Option<Value>, flag: &'static str) {
         let (table, name) = key.split_once('.').unwrap_or((key, ""));
-        self.0.push(Setting {
+        self.list.push(Setting {
             table,
             name,
             value,
@@ -73,7 +86,7 @@ impl Settings {
 
     /// Notes that the keys which `flag` has set so far come from its environment variable.
     pub(crate) fn mark_environment(&mut self, flag: &str) {
-        for setting in self.0.iter_mut().filter(|setting| setting.flag == flag) {
+        for setting in self.list.iter_mut().filter(|setting| setting.flag == flag) {
             setting.is_from_environment = true;
         }
     }
@@ -81,7 +94,7 @@ impl Settings {
     /// Removes a key from the file, and keeps the value that another flag or a variable gives it.
     pub(crate) fn remove_from_file(&mut self, key: &'static str, flag: &'static str) {
         self.set(key, None, flag);
-        self.0.rotate_right(1);
+        self.list.rotate_right(1);
     }
 
     /// Sets a key from the text of a flag, as a number or boolean if the key accepts no text.
@@ -116,7 +129,7 @@ impl Settings {
     /// Returns the setting that gives a key its value.
     fn deciding(&self, key: &str) -> Option<&Setting> {
         let key = key.split_once('.').unwrap_or((key, ""));
-        let mut settings = self.0.iter();
+        let mut settings = self.list.iter();
         let last = settings.rfind(|setting| (setting.table, setting.name) == key)?;
         last.value.is_some().then_some(last)
     }
@@ -144,7 +157,7 @@ impl Settings {
 
     /// Returns a table with these keys in place of its own.
     pub(super) fn laid_over(&self, mut table: Table) -> Table {
-        for setting in &self.0 {
+        for setting in &self.list {
             setting.lay_over(&mut table);
         }
         table
@@ -152,8 +165,11 @@ impl Settings {
 
     /// Returns the settings of the output, as far as these keys are valid.
     pub(crate) fn display(&self) -> DisplayConfig {
-        let own = self.0.iter().filter(|setting| setting.table == "display");
-        let display = Self(own.cloned().collect()).as_file();
+        let own = self
+            .list
+            .iter()
+            .filter(|setting| setting.table == "display");
+        let display = own.cloned().collect::<Self>().as_file();
         display.map_or_default(|file| file.display)
     }
 
@@ -172,7 +188,7 @@ impl Settings {
         let sets_genesis =
             |setting: &Setting| (setting.table, setting.name) == ("chain", "genesis_file");
         if let Some(Value::Table(chain)) = table.get_mut("chain")
-            && (chain.contains_key("genesis_file") || self.0.iter().any(sets_genesis))
+            && (chain.contains_key("genesis_file") || self.list.iter().any(sets_genesis))
         {
             chain.retain(|name, _| !OF_GENESIS_FILE.contains(&name));
         }
@@ -188,8 +204,8 @@ impl Settings {
         if let Err(error) = document.read() {
             return error;
         }
-        let wrong = self.0.iter().find_map(|setting| {
-            let error = Self(vec![setting.clone()]).as_file().err()?;
+        let wrong = self.list.iter().find_map(|setting| {
+            let error = Self::from_iter([setting.clone()]).as_file().err()?;
             Some((Place::Flag(setting.flag), error.message().to_owned()))
         });
         let (place, message) = wrong.unwrap_or_else(|| {
@@ -220,7 +236,7 @@ fn add_defaults_of_like(table: &mut Table) {
     let is_fork = ["url", "url_file"]
         .iter()
         .any(|key| value("fork", key).is_some());
-    defaults.0.retain(|setting| {
+    defaults.list.retain(|setting| {
         let is_replaced = match setting.table {
             // A fork needs the upstream hardfork, because the contracts there use newer opcodes.
             "chain" if setting.name == "hardfork" && is_fork => true,
@@ -243,7 +259,7 @@ fn add_defaults_of_like(table: &mut Table) {
         };
         !is_replaced && value(setting.table, setting.name).is_none()
     });
-    for setting in &defaults.0 {
+    for setting in &defaults.list {
         setting.lay_over(table);
     }
 }
@@ -282,7 +298,7 @@ impl Provenance<'_> {
                 && setting.table == key.table
                 && (setting.name == key.name || setting.name.is_empty())
         };
-        let setting = self.settings.0.iter().rev().find(sets);
+        let setting = self.settings.list.iter().rev().find(sets);
         let place = match setting {
             Some(setting) => Place::Flag(setting.flag),
             None => self.document.place(key),

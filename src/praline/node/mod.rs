@@ -49,6 +49,6 @@ pub(crate) use forking::fuzz_facts_file;
 pub(crate) use output::Output;
 pub(crate) use {
     nodes::{Event, Nodes, Requests},
-    owner::OwnerSecret,
+    owner::{OwnerSecret, hinted_file},
     start::{Members, Mnemonic, settings::continues_first_rules, start},
 };

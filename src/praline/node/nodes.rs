@@ -68,8 +68,7 @@ pub(super) struct Shared {
     pub(super) output: Output,
     pub(super) reporter: super::watch::SharedReporter,
     pub(super) client_memory: Option<Arc<praline_rpc::ClientMemory>>,
-    /// The file with the owner's secret, if the members are restricted.
-    pub(super) owner: Option<OwnerFile>,
+    pub(super) owner: Arc<OwnerFile>,
     /// The location of the data, if this process runs all members.
     pub(super) root: Option<DataRoot>,
     /// `None` until the config has its final accounts.
@@ -138,8 +137,8 @@ impl Shared {
                 config.shared.compared.clone_from(&declared.compared);
             }
             config.client_memory.clone_from(&self.client_memory);
-            config.owner = self.owner.as_ref().map(OwnerFile::owner);
-            config.has_own_keys = !self.config.own_keys.is_empty();
+            config.owner = Some(self.owner.owner());
+            config.keys = Some(self.config.own_keys.for_server());
         }
         member.serve().await
     }
@@ -297,8 +296,7 @@ impl Nodes {
 
     /// Returns the headers with which a request has the owner's rights.
     pub(crate) fn owner_headers(&self) -> hyper::HeaderMap {
-        let owner = self.shared.owner.as_ref();
-        owner.map_or_default(|file| file.secret.headers())
+        self.shared.owner.secret.headers()
     }
 
     /// Returns the running members.

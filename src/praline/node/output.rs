@@ -139,6 +139,10 @@ impl RequestLog for NodeOutput {
         });
     }
 
+    fn refused(&self, message: &str) {
+        self.printer.warning(message);
+    }
+
     fn narrator(&self) -> Option<Arc<dyn Narrator>> {
         if self.printer.format() == Format::Quiet {
             return None;

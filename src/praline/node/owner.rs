@@ -1,26 +1,33 @@
-//! Writes the file through which Praline's commands act as the owner of a restricted node.
+//! Keeps the secret with which a client proves to be the owner of a node.
 //!
-//! The members of a process share one secret, which is new at each start. A node tells local
-//! clients where the file is, so a command needs neither the data directory nor the same home
-//! directory.
+//! The members of a process share one secret, which is new at each start unless the starting program
+//! has chosen it. When one of Praline's commands asks a restricted node, the node writes the secret
+//! to a private file and names that file. So a command needs neither the data directory nor the same
+//! home directory.
 
-use super::{
-    NodeError, clock,
-    dir::atomic::{self, Access},
-};
+use super::{NodeError, clock};
 use crate::config::open_private;
 use alloy::primitives::hex;
 use hyper::HeaderMap;
+use parking_lot::Mutex;
 use praline_rpc::{Owner, OwnerHint};
 use serde::{Deserialize, Serialize};
 use std::{
     env, fs,
-    io::Write as _,
+    io::{self, Write as _},
     net::SocketAddr,
-    path::{self, Path},
+    path::{Path, PathBuf},
+    sync::Arc,
 };
 
-const FILE_NAME: &str = "owner.json";
+/// The directories for the file, whose names say nothing about the user. The first one is there
+/// also for a read-only container, and for a service with a `/tmp` of its own. The empty path stands
+/// for the temporary directory.
+const PLACES: &[&str] = if cfg!(unix) {
+    &["/dev/shm", "/tmp", ""]
+} else {
+    &[""]
+};
 
 /// The content of the file.
 #[derive(Clone, derive_more::Debug, Serialize, Deserialize)]
@@ -52,60 +59,71 @@ impl OwnerSecret {
     }
 }
 
-/// The file of a running process.
+/// Returns the path of the file that a hint names.
+pub(crate) fn hinted_file(hint: &OwnerHint) -> PathBuf {
+    env::temp_dir().join(&hint.file)
+}
+
+/// The secret of a running process, with its file.
 #[derive(Debug)]
 pub(super) struct OwnerFile {
     pub(super) secret: OwnerSecret,
-    hint: OwnerHint,
-    /// A file in a data directory stays, because the next start may already have replaced it.
-    is_temporary: bool,
+    /// `None` until a command asks for the file.
+    written: Mutex<Option<OwnerHint>>,
 }
 
 impl OwnerFile {
-    /// Writes the file into a member's locked directory, or else into the temporary directory.
-    pub(super) fn create(
-        dir: Option<&Path>,
+    /// Takes the `chosen` secret, or draws one.
+    pub(super) fn new(
+        chosen: Option<String>,
         addresses: Vec<SocketAddr>,
-    ) -> Result<Self, NodeError> {
-        let secret = OwnerSecret {
-            owner_secret: hex::encode(clock::random_bytes::<32>()?),
-            addresses,
-        };
-        let json = serde_json::to_vec(&secret).unwrap_or_default();
-
-        let (path, written) = if let Some(dir) = dir {
-            let path = dir.join(FILE_NAME);
-            let written = atomic::write(&path, &json, Access::Private);
-            (path, written)
-        } else {
-            let random = hex::encode(clock::random_bytes::<8>()?);
-            let path = env::temp_dir().join(format!("praline-{random}-{FILE_NAME}"));
-            let file = open_private(fs::File::options().write(true).create_new(true), &path);
-            (path, file.and_then(|mut file| file.write_all(&json)))
-        };
-        let file = written.and_then(|()| path::absolute(&path));
-        let hint = OwnerHint {
-            user: whoami::username().ok(),
-            file: file.map_err(NodeError::io("write", path))?,
-        };
-        Ok(Self {
-            secret,
-            hint,
-            is_temporary: dir.is_none(),
-        })
+    ) -> Result<Arc<Self>, NodeError> {
+        let drawn = hex::encode(clock::random_bytes::<32>()?);
+        Ok(Arc::new(Self {
+            secret: OwnerSecret {
+                owner_secret: chosen.unwrap_or(drawn),
+                addresses,
+            },
+            written: Mutex::default(),
+        }))
     }
 
     /// Returns what a member's server needs to recognize the owner.
-    pub(super) fn owner(&self) -> Owner {
-        Owner::new(&self.secret.owner_secret, self.hint.clone())
+    pub(super) fn owner(self: &Arc<Self>) -> Owner {
+        // The file ends with the process's nodes, even if a connection is still open.
+        let file = Arc::downgrade(self);
+        Owner::new(&self.secret.owner_secret, move || file.upgrade()?.hint())
+    }
+
+    /// Writes the file, unless it is there. A system may remove old temporary files.
+    fn hint(&self) -> Option<OwnerHint> {
+        let mut written = self.written.lock();
+        if !written
+            .as_ref()
+            .is_some_and(|hint| hinted_file(hint).exists())
+        {
+            let random = hex::encode(clock::random_bytes::<8>().ok()?);
+            let name = format!("praline-{random}-owner.json");
+            let mut hints = PLACES.iter().map(|place| OwnerHint {
+                file: Path::new(place).join(&name),
+            });
+            *written = hints.find(|hint| self.write(&hinted_file(hint)).is_ok());
+        }
+        written.clone()
+    }
+
+    fn write(&self, path: &Path) -> io::Result<()> {
+        let mut file = open_private(fs::File::options().write(true).create_new(true), path)?;
+        let written = file.write_all(&serde_json::to_vec(&self.secret)?);
+        written.inspect_err(|_| drop(fs::remove_file(path)))
     }
 }
 
 impl Drop for OwnerFile {
     fn drop(&mut self) {
-        if self.is_temporary {
+        if let Some(hint) = self.written.get_mut() {
             // A file that stays has a secret that no node accepts any more.
-            let _ = fs::remove_file(&self.hint.file);
+            let _ = fs::remove_file(hinted_file(hint));
         }
     }
 }

@@ -57,7 +57,7 @@ class Chain:
         self._set: Mapping[str, str] = made.get("chains", {}) if made else {}
         self._named: weakref.WeakValueDictionary[str, Chain] = weakref.WeakValueDictionary()
         # The IPC socket serves only the main chain.
-        self._connections = Connections(self.url, None if made else node.ipc)
+        self._connections = Connections(self.url, node.owner_secret, None if made else node.ipc)
         if owner:
             self.close: weakref.finalize[Any, Chain] = weakref.finalize(self, self._connections.close)
         else:

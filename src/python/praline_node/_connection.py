@@ -65,12 +65,13 @@ class _Ipc(_Connection):
 
 
 class _Http(_Connection):
-    def __init__(self, url: str) -> None:
+    def __init__(self, url: str, owner_secret: str) -> None:
         parts = urlsplit(url)
         host = parts.hostname or ""
         super().__init__(_socket.AF_INET6 if ":" in host else _socket.AF_INET, (host, parts.port or 80))
         self.sock.setsockopt(_socket.IPPROTO_TCP, _socket.TCP_NODELAY, 1)
         self._head = f"POST {parts.path or '/'} HTTP/1.1\r\nHost: {parts.netloc}\r\nContent-Type: application/json\r\n"
+        self._head += f"Sec-Praline-Owner: {owner_secret}\r\n"
 
     def exchange(self, request: bytes) -> bytes:
         self.sock.sendall(f"{self._head}Content-Length: {len(request)}\r\n\r\n".encode() + request)
@@ -93,13 +94,14 @@ class _Http(_Connection):
 class Connections:
     """Each concurrent request has a connection of its own. There is no lock, because finalizers send requests, too."""
 
-    def __init__(self, url: str, ipc: str | None = None) -> None:
+    def __init__(self, url: str, owner_secret: str, ipc: str | None = None) -> None:
         self._url, self._ipc = url, ipc
+        self._owner_secret = owner_secret
         self._idle: list[tuple[int, _Connection]] = []
 
     def exchange(self, request: bytes) -> bytes:
         reused = self._take()
-        connection = reused or (_Ipc(self._ipc) if self._ipc else _Http(self._url))
+        connection = reused or (_Ipc(self._ipc) if self._ipc else _Http(self._url, self._owner_secret))
         try:
             if not reused:
                 connection.connect()

@@ -21,7 +21,7 @@ class Coverage:
         self.warnings: set[str] = set()
 
     def add_node(self, node: Node) -> None:
-        connections = Connections(node.url, node.ipc)
+        connections = Connections(node.url, node.owner_secret, node.ipc)
         try:
             response = json.loads(connections.exchange(b'{"jsonrpc": "2.0", "id": 0, "method": "cluster_coverage"}'))
         except OSError as error:

@@ -64,6 +64,9 @@ class Node:
             # A quiet node prints no address. It writes this file when it listens.
             ready = options["config_out"] = Path(given.get("config_out") or Path(directory, "ready.json"))
             arguments, environment = command(options, inherited)
+            # A node at a chosen port has no secret path by which it could recognize this program.
+            self.owner_secret = environment.get("PRALINE_OWNER_SECRET") or secrets.token_hex(32)
+            environment["PRALINE_OWNER_SECRET"] = self.owner_secret
             ready.unlink(missing_ok=True)
             self._start(arguments, environment)
             try:

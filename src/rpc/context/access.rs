@@ -1,10 +1,10 @@
 //! Defines which callers may call a method: each method needs a permission, and each caller has a role.
 //!
-//! A token determines the role. Without one, the node's owner is an admin, and all other callers
-//! have the role set by `--anonymous`. By default a dev chain is as open as anvil: any program that
-//! reaches the port can use its accounts, and any program on its machine is its owner. Membership,
-//! leadership, faults, backups and private keys are reserved for the owner. `docs/security.md` has
-//! the full table.
+//! A token determines the role. Without one, a local program is an admin, and all other callers have
+//! the role set by `--anonymous`. By default a dev chain is as open as anvil: any program that
+//! reaches the port can use its accounts. Membership, leadership, faults, backups and test keys are
+//! reserved for local programs. The user's own keys and a provider's credentials are reserved for
+//! the owner, who has to prove that. `docs/security.md` has the full table.
 
 use super::caller::Caller;
 use crate::protocol::error::RpcError;
@@ -13,6 +13,13 @@ use praline_chain::tokens::Role;
 /// Ends the refusal of a client that has no token.
 pub(crate) const GET_A_TOKEN: &str =
     "the user who runs the node creates one with `praline token create NAME --role ROLE`";
+
+/// The beginning of an endpoint path that is a secret from local programs, too.
+pub(crate) const SECRET_PATH: &str = "/secret/";
+
+/// Ends the refusal of something that is only for the owner.
+pub(crate) const FOR_THE_OWNER: &str = "is for the node's owner; call it through the IPC socket, \
+     or send the node's `PRALINE_OWNER_SECRET` in the header `Sec-Praline-Owner`";
 
 /// The permission that a method needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,7 +38,7 @@ pub(crate) enum Access {
     Names,
     /// Creates, lists or revokes tokens.
     Tokens,
-    /// Returns private keys.
+    /// Returns private keys. Of these, only the owner gets the user's own.
     Secret,
 }
 
@@ -117,9 +124,7 @@ impl Policy {
         let local = "is for programs on the node's own machine";
         let reason = match access {
             _ if is_local => return Ok(()),
-            Access::Secret if self.is_restricted() => {
-                "is for the node's owner; call it through the IPC socket".to_owned()
-            }
+            Access::Secret if self.is_restricted() => FOR_THE_OWNER.to_owned(),
             Access::Secret => format!("{local}; call it there, without a token"),
             // `--allow-remote-admin` must not allow this: a token would stay valid after the flag is removed.
             Access::Tokens if !has_token && !self.is_restricted() => {

@@ -2,7 +2,7 @@
 
 use super::{
     Context,
-    access::Access,
+    access::{Access, SECRET_PATH},
     attempt::CallKey,
     caller::Caller,
     quota::{Quota, threads_of_connection},
@@ -208,9 +208,15 @@ impl Call {
         };
         let server = self.caller.server_url.as_deref();
         let server = server.map_or_else(configured, str::to_owned);
-        let main = self.node.settings.endpoint.as_deref().unwrap_or_default();
+        let main = self.shown_endpoint().unwrap_or_default();
         let chain = chain.map_or_default(|name| [CHAIN_PREFIX, name].concat());
         format!("{server}{}{chain}{path}", main.trim_end_matches('/'))
+    }
+
+    /// Returns the path of `--rpc-endpoint`, unless it would make a relay's client the owner.
+    pub(crate) fn shown_endpoint(&self) -> Option<&str> {
+        let endpoint = self.node.settings.endpoint.as_deref();
+        endpoint.filter(|path| !(self.caller.is_relayed && path.starts_with(SECRET_PATH)))
     }
 
     /// Returns the printer for executions of this call.

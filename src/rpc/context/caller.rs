@@ -1,7 +1,7 @@
 //! Describes who sends a request: its rights, its quota and its subscriptions.
 //!
 //! `server/http/client.rs` builds the caller of an HTTP request or a WebSocket. IPC clients and the program in a
-//! browser tab are local callers.
+//! browser tab are the node's owner.
 
 use super::{
     Context,
@@ -27,12 +27,19 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// The sender of a request.
 #[derive(Clone, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Caller {
     /// Where the request comes from.
     pub(crate) client: Client,
+    /// Whether it has proved to be the node's owner, and has no token.
+    pub(crate) is_owner: bool,
+    /// Whether it is on another machine, or its request says that it was forwarded.
+    pub(crate) is_remote: bool,
+    /// Whether it uses a relay, and so does not know the node's secret path.
+    pub(crate) is_relayed: bool,
     /// Its token, whose role overrides the rights of its origin.
     pub(crate) grant: Option<Arc<Grant>>,
-    /// Whether its calls are left out of the log. Set for the node's own web page, which calls frequently.
+    /// Whether its calls are left out of the log. The node's own web page calls frequently.
     pub(crate) is_quiet: bool,
     /// The quota that it shares with the other callers of its group.
     pub(crate) quota: Arc<Quota>,
@@ -55,11 +62,14 @@ pub(crate) struct Caller {
 }
 
 impl Caller {
-    /// Returns a caller with the rights of a local program.
+    /// Returns a caller with the rights of the node's owner.
     pub(crate) fn local(context: &Context) -> Self {
         let quota = context.node.workers.quota(Group::Local);
         Self {
             client: Client::Local,
+            is_owner: true,
+            is_remote: false,
+            is_relayed: false,
             grant: None,
             is_quiet: false,
             threads: Arc::clone(&quota.threads),

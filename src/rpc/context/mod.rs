@@ -18,6 +18,7 @@ pub(crate) mod journal;
 pub(crate) mod logs;
 pub(crate) mod node;
 pub(crate) mod old_states;
+pub(crate) mod own_keys;
 pub(crate) mod peers;
 pub(crate) mod quota;
 mod repeated_sends;

@@ -72,6 +72,8 @@ pub(crate) struct Node {
     /// The port of the gateway that runs in the same process.
     pub(crate) gateway_port: Option<u16>,
     pub(crate) wallets: super::wallets::Wallets,
+    /// `None` if all keys count as test keys.
+    pub(crate) own_keys: Option<super::own_keys::OwnKeys>,
     pub(crate) on_request: OnRequest,
     /// The metrics of `GET /metrics`.
     #[cfg(feature = "server")]
@@ -110,6 +112,7 @@ impl Node {
             conventions,
             host,
             identity: None,
+            own_keys: None,
             on_request: Arc::new(|_: &str| {}),
             #[cfg(feature = "server")]
             metrics: None,

@@ -182,6 +182,7 @@ impl Call {
     /// may share its entry with its neighbours in a batch.
     pub(crate) async fn write(&self, command: impl Into<Command>) -> Result<Outcome, RpcError> {
         let (writer, command) = (self.writer()?, command.into());
+        self.check_signers(&command.action)?;
         let id = writer.id_of(&command);
         let write = async {
             if let (Some(gathered), Some(Write::Cheat(cheat))) =

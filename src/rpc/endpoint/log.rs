@@ -6,10 +6,12 @@ use crate::{
         explanations::{FailureDetail, print_when_finished},
         narration::Narrator,
     },
-    methods::table::Method,
+    methods::table::{Method, Secrets},
     protocol::{error::Explanation, response::ResponsePayload},
 };
+use alloy::eips::BlockNumberOrTag;
 use praline_chain::{secrets::hide, tokens::PREFIX};
+use serde_json::Value;
 use std::borrow::Cow;
 
 /// Replaces possible secrets in the log.
@@ -42,15 +44,21 @@ impl<'a> Completed<'a> {
             return None;
         }
 
+        let params = params.unwrap_or("[]");
+        let has_secrets = match method.secrets {
+            Secrets::None => false,
+            Secrets::Url => may_have_url(params),
+            Secrets::Any => true,
+        };
         // A URL in the parameters may contain a token or a provider's key, and so may a result.
-        let params = match params.unwrap_or("[]") {
-            _ if method.has_secrets => HIDDEN.into(),
+        let params = match params {
+            _ if has_secrets => HIDDEN.into(),
             params if params.contains(PREFIX) || params.contains("://") => hide(params).into(),
             params => params.into(),
         };
         Some(Self {
             name,
-            has_secrets: method.has_secrets,
+            has_secrets,
             params,
             body: wants_bodies.then(|| match method.access {
                 Access::Secret => HIDDEN.to_owned(),
@@ -98,6 +106,24 @@ impl<'a> Completed<'a> {
     }
 }
 
+/// Returns whether parameters have any text but that of a block. A URL may be mistyped or misplaced.
+fn may_have_url(params: &str) -> bool {
+    /// The length above which parameters are not searched.
+    const BYTES_MAX: usize = 1024;
+
+    fn has_text(value: &Value) -> bool {
+        match value {
+            Value::String(text) => {
+                text.parse::<BlockNumberOrTag>().is_err() && text.parse::<i64>().is_err()
+            }
+            Value::Array(list) => list.iter().any(has_text),
+            Value::Object(fields) => fields.values().any(has_text),
+            Value::Null | Value::Bool(_) | Value::Number(_) => false,
+        }
+    }
+    params.len() > BYTES_MAX || serde_json::from_str(params).map_or(true, |value| has_text(&value))
+}
+
 /// Makes a client's text safe for terminals and messages.
 pub(super) fn printable(name: &str) -> String {
     let shown = name.chars().take(MAX_SHOWN_NAME);
@@ -113,5 +139,26 @@ mod tests {
     fn names_of_clients_do_not_reach_a_terminal_raw() {
         assert_eq!(printable("eth_\u{1b}[2J\nx"), "eth_?[2J?x");
         assert_eq!(printable(&"x".repeat(1000)).len(), MAX_SHOWN_NAME);
+    }
+
+    #[test]
+    fn only_text_that_names_no_block_may_be_a_url() {
+        for (params, expected) in [
+            ("[]", false),
+            (
+                r#"[{"forking":{"blockNumber":7},"keepChanges":true}]"#,
+                false,
+            ),
+            (r#"[{"forking":{"blockNumber":"0x7"}}]"#, false),
+            (r#"[{"forking":{"blockNumber":"safe"}}]"#, false),
+            (
+                r#"[{"forking":{"jsonRpcUrl":"https://a.example/k"}}]"#,
+                true,
+            ),
+            (r#"[{"forking":{"url":"a.example/k"}}]"#, true),
+            (r#"["a.example/k"]"#, true),
+        ] {
+            assert_eq!(may_have_url(params), expected, "{params}");
+        }
     }
 }

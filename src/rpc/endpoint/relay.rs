@@ -5,6 +5,7 @@
 use super::{METHODS as ALL, branches, chains, urls::Urls};
 use crate::{
     context::{
+        access::Client,
         call::{Call, RpcResult},
         caller::{Caller, Grant},
         peers::{Message, Name, QUICK, RelayedCall, ask, ask_all},
@@ -71,6 +72,8 @@ impl Urls {
                 .quota(relayed.group.with_token(grant.is_some()));
             let caller = Caller {
                 client: relayed.client,
+                is_owner: false,
+                is_remote: relayed.client != Client::Local,
                 grant: grant.map(Arc::new),
                 threads: Arc::clone(&quota.threads),
                 quota: Arc::clone(quota),

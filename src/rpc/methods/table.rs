@@ -80,6 +80,16 @@ pub(crate) enum Reach {
     Fees,
 }
 
+/// The secrets that the parameters of a method may have.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Secrets {
+    None,
+    /// A provider's URL, with its key.
+    Url,
+    /// A passphrase, a private key, a token or a message to sign.
+    Any,
+}
+
 /// A method, as its row in a table defines it; see [`methods!`].
 #[derive(Clone, Copy, derive_more::Debug)]
 #[debug("Method({})", names[0])]
@@ -90,8 +100,8 @@ pub(crate) struct Method {
     pub(crate) access: Access,
     /// Which other calls of a batch may run concurrently with it.
     pub(crate) concurrency: Concurrency,
-    /// Whether a parameter may be a passphrase or private key. Such parameters are never shown.
-    pub(crate) has_secrets: bool,
+    /// What its parameters may have that is never shown.
+    pub(crate) secrets: Secrets,
     /// Whether it drains the changes of the filter given by its first parameter.
     pub(crate) drains_filter: bool,
     /// Whether it changes only the memory of a node, and so works without a majority.
@@ -120,7 +130,7 @@ impl Method {
             names,
             access: Access::Read,
             concurrency: Concurrency::Reads,
-            has_secrets: false,
+            secrets: Secrets::None,
             drains_filter: false,
             is_unreplicated: false,
             reach: None,
@@ -198,7 +208,13 @@ impl Method {
 
     /// Marks a method whose parameters may be secret.
     pub(crate) const fn secret(mut self) -> Self {
-        self.has_secrets = true;
+        self.secrets = Secrets::Any;
+        self
+    }
+
+    /// Marks a method whose only secret parameter is a provider's URL.
+    pub(crate) const fn secret_url(mut self) -> Self {
+        self.secrets = Secrets::Url;
         self
     }
 

@@ -5,6 +5,7 @@ use crate::{
     context::{
         access::Anonymous,
         node::{ClusterIdentity, Restart},
+        own_keys::GivenKeys,
         report::{request_log::OnRequest, usage::DiskUsage},
         rules::SharedConfig,
         settings::RpcSettings,
@@ -22,6 +23,7 @@ use crate::{
 };
 use praline_replica::faults::Control;
 use prometheus_client::collector::Collector;
+use reqwest::Url;
 use serde::{Deserialize, Deserializer, de};
 use std::{
     net::{IpAddr, Ipv4Addr, SocketAddr},
@@ -55,6 +57,8 @@ pub struct Hosts {
     pub own: Vec<String>,
     /// Whether other names are accepted, too. Pages at those names are still foreign.
     pub accepts_others: bool,
+    /// Whether the user has listed the names.
+    pub is_chosen: bool,
 }
 
 impl Default for Hosts {
@@ -62,6 +66,7 @@ impl Default for Hosts {
         Self {
             own: LOCAL_NAMES.map(str::to_owned).into(),
             accepts_others: true,
+            is_chosen: false,
         }
     }
 }
@@ -98,10 +103,10 @@ pub struct RpcConfig {
     pub restart: Option<Restart>,
     /// The path of the IPC socket.
     pub ipc: Option<PathBuf>,
-    /// The owner, if the node is restricted.
+    /// The owner's secret.
     pub owner: Option<Owner>,
-    /// Whether the node signs with keys that are not meant for tests.
-    pub has_own_keys: bool,
+    /// The kinds of the keys, or `None` if all are test keys.
+    pub keys: Option<GivenKeys>,
     /// Additional metrics for `GET /metrics`.
     pub collectors: Vec<Box<dyn Collector>>,
     /// The identity of the cluster, or `None` if it is not published.
@@ -147,7 +152,7 @@ impl RpcConfig {
             identity: None,
             collectors: Vec::new(),
             owner: None,
-            has_own_keys: false,
+            keys: None,
             console: None,
             traces: None,
             stack_traces: None,
@@ -176,6 +181,7 @@ macro_rules! server_config {
             /// Whether web pages may call.
             pub cors: bool,
             /// The origins that are allowed besides local ones: `*`, or a list with commas.
+            #[serde(deserialize_with = "origins")]
             pub allow_origin: String,
             /// The host names that pages may use, in addition to IP addresses and the names of this machine.
             #[serde(deserialize_with = "names")]
@@ -274,15 +280,14 @@ impl ServerConfig {
     pub fn names(&self, own: impl IntoIterator<Item = String>) -> Hosts {
         let named = self.allowed_hosts.as_deref();
         let accepts_others = named.map_or(self.is_open(), |all| all.iter().any(|name| name == "*"));
-        // Users paste the URL of their proxy.
-        let named = named.unwrap_or_default().iter().map(|name| {
-            let host = name.split_once("://").map_or(&**name, |(_, rest)| rest);
-            host_name(host.split('/').next().unwrap_or(host)).to_owned()
-        });
+        let is_chosen = named.is_some();
+        let named = named.unwrap_or_default().iter();
+        let named = named.filter_map(|name| allowed_name(name).ok());
         let usual = LOCAL_NAMES.map(str::to_owned).into_iter();
         Hosts {
             own: usual.chain(own).chain(named).collect(),
             accepts_others,
+            is_chosen,
         }
     }
 
@@ -348,10 +353,45 @@ fn names<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Vec<String
         List(Vec<String>),
         Text(String),
     }
-    Ok(Some(match Names::deserialize(deserializer)? {
+    let names: Vec<String> = match Names::deserialize(deserializer)? {
         Names::List(names) => names,
         Names::Text(text) => text.split(',').map(|name| name.trim().to_owned()).collect(),
-    }))
+    };
+    for name in &names {
+        allowed_name(name).map_err(de::Error::custom)?;
+    }
+    Ok(Some(names))
+}
+
+/// Returns the name that an entry of `allowed_hosts` means, as `Host` has it.
+fn allowed_name(text: &str) -> Result<String, String> {
+    if text.is_empty() || text == "*" || text.parse::<IpAddr>().is_ok() {
+        return Ok(text.to_owned());
+    }
+    // Users paste the URL of their proxy.
+    let address = text.split_once("://").map_or(text, |(_, rest)| rest);
+    let address = address.split('/').next().unwrap_or(address);
+    if address.contains('*') || address.starts_with('.') {
+        return Err(format!(
+            "`{address}` is a pattern, which matches no host; name each host in full, as in \
+             `app.example`"
+        ));
+    }
+    let url = Url::parse(&format!("http://{address}")).ok();
+    let name = url.as_ref().and_then(Url::host_str).map(host_name);
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_.:".contains(c);
+    match name {
+        Some(name) if name.chars().all(is_plain) => Ok(name.to_owned()),
+        _ => Err(format!(
+            "`{address}` is not a host name; write it as `app.example`"
+        )),
+    }
+}
+
+fn origins<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
+    let list = String::deserialize(deserializer)?;
+    Origins::check(&list).map_err(de::Error::custom)?;
+    Ok(list)
 }
 
 fn endpoint<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {

@@ -95,6 +95,9 @@ impl RpcServer {
         let quota = main.node().workers.quota(Group::Remote);
         let caller = Caller {
             client: Client::Remote,
+            is_owner: false,
+            is_remote: true,
+            is_relayed: true,
             threads: Arc::clone(&quota.threads),
             quota: Arc::clone(quota),
             ..Caller::local(main.context())

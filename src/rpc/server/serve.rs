@@ -10,6 +10,7 @@ use crate::{
         Context,
         host::{Host, random},
         node::Node,
+        own_keys::OwnKeys,
         report::{metrics::Metrics, usage::Usage},
         rules::Rules,
     },
@@ -93,6 +94,10 @@ pub(crate) async fn serve_where(
     let usage = Arc::new(Usage::new(config.disk.take()));
     let node = Node {
         identity: config.identity,
+        own_keys: config.keys.take().map(|given| OwnKeys {
+            given,
+            main: Arc::clone(&backend),
+        }),
         on_request: Arc::clone(&config.on_request),
         gateway_port: config.gateway_port,
         metrics: Some(Metrics::new(

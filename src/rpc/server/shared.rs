@@ -52,8 +52,6 @@ pub(super) struct Common {
     pub(super) origins: Origins,
     pub(super) hosts: Hosts,
     pub(super) owner: Option<Owner>,
-    /// Whether the node signs with keys that are not meant for tests.
-    pub(super) has_own_keys: bool,
     pub(super) is_local: IsLocal,
     pub(super) stop: watch::Receiver<bool>,
     pub(super) leases: Leases,
@@ -91,7 +89,6 @@ impl Shared {
             origins: config.origins.clone(),
             hosts: config.hosts.clone(),
             owner: config.owner.clone(),
-            has_own_keys: config.has_own_keys,
             is_local,
             leases: Leases::new(stop.clone()),
             stop,

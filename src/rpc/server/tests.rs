@@ -177,7 +177,8 @@ async fn pages_of_other_sites_leave_memory_for_large_requests_to_other_machines(
     let of_page = hyper::Request::post("/").header("origin", "https://other.example");
     let of_page = of_page.body(()).unwrap();
     let message = |request: &hyper::Request<()>| {
-        let caller = client::caller(request, None, &link, &shared);
+        let sender = client::sender(request, &link, &shared);
+        let caller = client::caller(request.headers(), sender, None, &link, &shared);
         shared.incoming(&caller).message()
     };
     let whole = urls.main.node().limits().incoming_bytes / 2;

@@ -53,7 +53,12 @@ async fn the_key_of_a_provider_appears_nowhere() {
     let text = port.to_string();
     let args = args.iter().copied().chain(["--port", &text]);
     let url = proxy.url();
-    let variables = [("PRALINE_FORK_URL", url.as_str()), ("RUST_LOG", "trace")];
+    let owner_secret = "o".repeat(32);
+    let variables = [
+        ("PRALINE_FORK_URL", url.as_str()),
+        ("RUST_LOG", "trace"),
+        ("PRALINE_OWNER_SECRET", &owner_secret),
+    ];
     let mut program = Program::start_with(dir.path(), args, &variables);
     program.until_printed("Listening on", 3).await;
     let mut responses = String::new();
@@ -96,7 +101,7 @@ async fn the_key_of_a_provider_appears_nowhere() {
         .error("anvil_reset", json!([{"forking": {"jsonRpcUrl": bad}}]))
         .await;
     assert!(responses.contains(&proxy.host()));
-    // Only a local program without a token gets the whole URL.
+    // Only the owner gets the whole URL.
     let token = node
         .call(
             "cluster_createToken",
@@ -104,7 +109,9 @@ async fn the_key_of_a_provider_appears_nowhere() {
         )
         .await;
     let bearer = format!("Authorization: Bearer {}", token["token"].as_str().unwrap());
+    let owner = format!("Sec-Praline-Owner: {owner_secret}");
     for header in [
+        &owner,
         "Accept: */*",
         "Origin: http://localhost:3000",
         "X-Forwarded-For: 192.0.2.1",
@@ -112,11 +119,7 @@ async fn the_key_of_a_provider_appears_nowhere() {
     ] {
         let info = node_info(port, header).await;
         assert!(info.contains(&proxy.host()), "{header}: {info}");
-        assert_eq!(
-            info.contains(CANARY),
-            header == "Accept: */*",
-            "{header}: {info}"
-        );
+        assert_eq!(info.contains(CANARY), header == owner, "{header}: {info}");
     }
     let mut metrics = tokio::net::TcpStream::connect(("127.0.0.1", port))
         .await

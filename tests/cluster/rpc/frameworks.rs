@@ -60,7 +60,7 @@ async fn a_fork_names_its_network_and_gives_calls_its_gas_limit_at_once() {
     );
     assert_eq!(
         fork.ask("anvil_nodeInfo", json!([])).await["forkConfig"]["forkUrl"],
-        url
+        url.trim_end_matches("/v2/key")
     );
     let gas_left = fork
         .ask("eth_call", json!([{"data": "0x5a5f5260205ff3"}]))

@@ -99,10 +99,40 @@ async fn a_damaged_key_or_phrase_is_not_repeated() {
         ),
         ("PRALINE_ACCOUNT", format!("{}z,1", &KEY[1..]), "not hex"),
         ("PRALINE_ACCOUNT", format!("{KEY},{KEY}"), "number of wei"),
+        ("PRALINE_ACCOUNTS", PHRASE.to_owned(), "ACCOUNTS"),
+        ("PRALINE_ACCOUNTS", format!("0x{KEY}"), "ACCOUNTS"),
     ] {
         let ended = Program::start_with(dir.path(), ["--ephemeral"], &[(name, &value)]).ended();
         let stderr = ended.await.stderr;
         assert!(stderr.contains(cause), "{stderr}");
+        assert!(
+            !stderr.contains("sausage") && !stderr.contains("5a5a"),
+            "{stderr}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_secret_in_the_wrong_place_of_a_config_is_not_repeated() {
+    let dir = tempfile::tempdir().unwrap();
+    for text in [
+        format!("accounts = '{PHRASE}'"),
+        format!("accounts = ['0x{KEY}']"),
+        format!("account = ['0x{KEY}']"),
+        format!("account = '0x{KEY},1'"),
+        format!("[accounts]\ncount = '{PHRASE}'"),
+        format!("[accounts]\nbalance_ether = '0x{KEY}'"),
+        format!("[accounts]\nderivation_path = '{PHRASE}'"),
+        format!("[[account]]\nprivate_key = 0x{KEY}"),
+        format!("[[account]]\naddress = '0x{KEY}'\nbalance_ether = 1"),
+        "fork = 'https://a.example/sausage'".to_owned(),
+        "[fork]\nblock = 'https://a.example/sausage'".to_owned(),
+    ] {
+        fs::write(dir.path().join("a.toml"), &text).unwrap();
+        let stderr = run(dir.path(), ["--config=a.toml", "--port=0"])
+            .await
+            .stderr;
+        assert!(stderr.contains("a.toml"), "{text}: {stderr}");
         assert!(
             !stderr.contains("sausage") && !stderr.contains("5a5a"),
             "{stderr}"
@@ -128,14 +158,13 @@ async fn a_member_keeps_the_keys_of_its_cluster_from_its_output_and_from_a_gatew
         "Sec-Praline-Cluster: {}\r\n",
         report["cluster"].as_str().unwrap()
     );
-    let call = r#"{"id":1,"method":"eth_accounts"}"#;
-    assert_eq!(
-        raw_request(port, "POST /", &gateway, call).await.status,
-        200
-    );
+    let account = cluster.nodes[added].ask("eth_accounts", json!([])).await[0].take();
+    let call = json!({"id": 1, "method": "eth_sign", "params": [account, "0x00"]}).to_string();
+    let signed = raw_request(port, "POST /", &gateway, &call).await;
+    assert!(signed.body.contains("\"result\""), "{signed:?}");
     let remote = format!("{gateway}X-Forwarded-For: 192.0.2.7\r\n");
-    let refusal = raw_request(port, "POST /", &remote, call).await;
-    assert!(refusal.status == 401 && refusal.body.contains("--anonymous"));
+    let refusal = raw_request(port, "POST /", &remote, &call).await;
+    assert!(refusal.body.contains("--anonymous"), "{refusal:?}");
 }
 
 #[tokio::test]

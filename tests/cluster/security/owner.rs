@@ -6,6 +6,7 @@ use crate::{
         Cluster, Options, Program, assert_refused, free_ports, listening, raw_request, run, single,
     },
 };
+use regex::Regex;
 use serde_json::{Value, json};
 use std::{fs, os::unix::fs::PermissionsExt as _, path::Path};
 use tokio::{
@@ -48,6 +49,16 @@ async fn commands_act_as_the_owner_while_an_address_gives_no_rights() {
             }
         }
 
+        // The clients of a plain proxy get this, too.
+        let first = hint(port).await;
+        let is_anonymous =
+            Regex::new(r#"^\{"file":"(/dev/shm|/tmp)/praline-\w{16}-owner.json"\}$"#);
+        assert!(
+            is_anonymous.unwrap().is_match(&first.to_string()),
+            "{first}"
+        );
+        // A system may remove old temporary files.
+        fs::remove_file(first["file"].as_str().unwrap()).unwrap();
         let file = hint(port).await["file"].take();
         let file = Path::new(file.as_str().unwrap());
         assert_eq!(file.metadata().unwrap().permissions().mode() & 0o777, 0o600);
@@ -57,7 +68,7 @@ async fn commands_act_as_the_owner_while_an_address_gives_no_rights() {
         program.signal("TERM");
         let printed = program.ended().await.stdout;
         assert!(!printed.contains(secret["ownerSecret"].as_str().unwrap()));
-        assert_eq!(file.exists(), storage != "--ephemeral");
+        assert!(!file.exists());
     }
 }
 

@@ -12,7 +12,7 @@ use super::{
 };
 use crate::{
     archive::ContractsChange, baseline::BaselineChange, catalogue::CatalogueChange,
-    chaos::ChaosStep,
+    chaos::ChaosStep, policy::PolicyChange,
 };
 
 /// The number of small changes that take some milliseconds.
@@ -156,6 +156,9 @@ impl Extension {
             Self::FreeCodes(hashes) => KNOWN.long_if(hashes.len() > MANY_CHANGES).leaders_own(),
             Self::Catalogue(change) => {
                 KNOWN.adds_if(matches!(**change, CatalogueChange::Create { .. }))
+            }
+            Self::Policy(change) if matches!(**change, PolicyChange::KeyKinds(_)) => {
+                Kind::since(9, "record the kinds of keys")
             }
             Self::Policy(change) => KNOWN.long_if(change.has_cheats()),
             Self::SetHabits(habits) | Self::AdoptHabits(habits, _) => Kind::new(of_habits(*habits)),

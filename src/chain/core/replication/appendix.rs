@@ -10,7 +10,7 @@ pub mod identity;
 
 use super::{
     catalogue::Catalogue,
-    policy::{Adopted, Policy},
+    policy::{Adopted, KeyKinds, Policy},
     startup::Housekeeping,
 };
 use crate::{BlockRules, cheats::snapshot_ids::SnapshotIds, spec::habits::LoggedHabits};
@@ -52,6 +52,9 @@ pub struct Appendix {
     /// What this chain has taken from them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) adopted: Option<Arc<Adopted>>,
+    /// The kinds of the keys that configs have given to the cluster.
+    #[serde(skip_serializing_if = "KeyKinds::is_empty")]
+    pub(crate) key_kinds: Arc<KeyKinds>,
     /// The entries that have left the chain new. A member that drops this only takes the chain for a used one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) housekeeping: Option<Housekeeping>,

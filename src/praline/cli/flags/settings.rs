@@ -13,7 +13,10 @@
 //! each other.
 
 use super::values::{self, Given};
-use crate::{cli::CliError, config::Settings};
+use crate::{
+    cli::CliError,
+    config::{Parent, Settings},
+};
 use clap::{Arg, ArgAction, ArgMatches, Command};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -412,6 +415,7 @@ pub(super) fn add(command: Command) -> Command {
 pub(in crate::cli) fn settings(command: &str, matches: &ArgMatches) -> Result<Settings, CliError> {
     let options = env::var(OPTIONS_VARIABLE).unwrap_or_default();
     let mut settings = Settings::default();
+    settings.parent = Parent::from_environment()?;
     for flag in flags_of(command) {
         if let Some(text) = flag.variable()? {
             flag.apply(&text, &mut settings)?;

@@ -14,7 +14,6 @@
 //!     restoring         exists until a backup is restored completely (see `restore`)
 //!     node.keys         the secret keys of all members, if `praline --nodes N` generated them (mode 0600)
 //!     mnemonic          the phrase of `--mnemonic-random` (mode 0600)
-//!     owner.json        the secret of a restricted node's owner, new at each start (mode 0600)
 //!     last-dump.json    the files that the member has loaded or dumped last
 //!     …                 the files of `storage`
 //! ```

@@ -27,6 +27,7 @@ use praline_chain::{
     accounts::{DEFAULT_MNEMONIC, DevAccount},
     appendix::identity::{Identity, RandomAccounts},
     command::Extension,
+    policy::KeyKind,
     spec::GenesisAccount,
 };
 use praline_consensus::Consensus;
@@ -273,7 +274,10 @@ fn take_accounts(config: &mut Config) -> Funds {
     let count = phrase_accounts(config);
     let spec = &mut config.chain;
     let taken = spec.accounts.drain(..count);
-    let funds = taken.map(|account| spec.genesis.alloc.remove(&account.address));
+    let funds = taken.map(|account| {
+        config.own_keys.remove_key(account.address);
+        spec.genesis.alloc.remove(&account.address)
+    });
     funds.collect()
 }
 
@@ -292,6 +296,7 @@ fn put_accounts(config: &mut Config, phrase: &str, funds: Funds) -> Result<(), N
     for (account, entry) in accounts.iter().zip(funds) {
         let entry = entry.map(|entry| (account.address, entry));
         spec.genesis.alloc.extend(entry);
+        config.own_keys.add_key(account.address, KeyKind::Test);
     }
     accounts.append(&mut spec.accounts);
     spec.accounts = accounts;

@@ -17,6 +17,7 @@ pub(super) mod genesis;
 mod identity;
 mod imitation;
 mod initialize;
+mod key_kinds;
 mod plan;
 mod policy;
 pub(super) mod settings;
@@ -140,7 +141,7 @@ pub(crate) async fn start(
             .map(|error| error.to_string()),
         output: Output::new(&config.display, printer),
         printer: printer.clone(),
-        owner: owner_file(&config, &slots, printer),
+        owner: owner_file(&config, &slots)?,
         config,
         cluster,
         root,
@@ -195,7 +196,9 @@ async fn initialize_chain(
         compared: config.compared_keys(),
     });
     shared.config = policy::with_settings_in_force(config, replica);
+    key_kinds::judge_stored(&mut shared.config, &replica.local());
     exposure::check_own_keys(&shared.config)?;
+    key_kinds::record(shared, member).await;
     exposure::check_tokens(&shared.config, &replica.local())
 }
 
@@ -243,18 +246,13 @@ fn lost_by_state(
     is_only_place.then_some(NodeError::LostByState { path, lost })
 }
 
-/// Gives the owner of a restricted node a way to prove that. Tokens work without it.
-fn owner_file(config: &Config, slots: &[Slot], printer: &Printer) -> Option<OwnerFile> {
-    if !config.server.is_restricted() {
-        return None;
-    }
+/// Gives the node's owner a way to prove that.
+fn owner_file(config: &Config, slots: &[Slot]) -> Result<Arc<OwnerFile>, NodeError> {
     let ports = slots.iter().map(|slot| slot.listeners.rpc_address.port());
     let hosts = &config.server.host;
     let addresses = ports.flat_map(|port| hosts.iter().map(move |ip| SocketAddr::new(*ip, port)));
-    let dir = slots.first().and_then(|slot| slot.data.path());
-    OwnerFile::create(dir, addresses.chain(config.gateway).collect())
-        .inspect_err(|error| printer.warning(&format!("Praline's commands need a token: {error}")))
-        .ok()
+    let addresses = addresses.chain(config.gateway).collect();
+    OwnerFile::new(config.owner_secret.clone(), addresses)
 }
 
 /// Does what follows the initialization of the main chain, before any client is served.

@@ -5,12 +5,9 @@ use crate::{config::Config, node::retry::RETRY_PAUSE, telemetry::Printer};
 use praline_chain::{accounts::DEFAULT_MNEMONIC, policy::Declaration};
 use praline_consensus::{Consensus, is_initial_member};
 use praline_net::Tokio;
-use praline_replica::{
-    Replica,
-    api::{Backend as _, WriteError},
-};
+use praline_replica::{Replica, api::WriteError};
 use praline_types::MemberId;
-use std::{collections::BTreeSet, time::Duration};
+use std::time::Duration;
 
 /// The pause after a refusal, which lasts until the last member is upgraded or a fork's network responds.
 const REFUSAL_PAUSE: Duration = Duration::from_millis(500);
@@ -81,18 +78,6 @@ pub(super) fn with_settings_in_force(mut config: Config, replica: &Replica) -> C
         if spec.accounts.first() != config.chain.accounts.first() {
             config.wallet = None;
         }
-        // The stored chain does not say where the keys of other configs came from.
-        let configured = config.chain.accounts.iter();
-        let chain = replica.local();
-        let generated = chain.appendix().random_accounts.iter();
-        let known: BTreeSet<_> = configured
-            .chain(generated.flat_map(|random| &random.accounts))
-            .map(|account| account.address)
-            .collect();
-        let stored = spec.accounts.iter();
-        let stored = stored.filter(|account| !known.contains(&account.address));
-        config.own_keys.add(stored, spec.accounts.len());
-
         let own = &mut config.chain;
         own.genesis.alloc.extend(spec.genesis.alloc);
         (own.accounts, own.mining, own.genesis.gas_limit) =

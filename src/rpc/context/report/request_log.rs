@@ -19,6 +19,9 @@ pub trait RequestLog: Send + Sync {
     /// Reports a failed call: its parameters as JSON, and the text of the error.
     fn failed(&self, _method: &str, _params: &str, _message: &str) {}
 
+    /// Reports a refused origin or host, in a sentence that names the remedy.
+    fn refused(&self, _message: &str) {}
+
     /// Returns the receiver of all reports about the main chain, which also names branches and explains blocks.
     fn narrator(&self) -> Option<Arc<dyn Narrator>> {
         None

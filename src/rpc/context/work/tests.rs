@@ -29,6 +29,9 @@ fn workers(evm_runs: usize, run: Duration) -> Workers {
 fn connection(workers: &Workers, group: Group, threads: usize) -> Caller {
     Caller {
         client: Client::Local,
+        is_owner: false,
+        is_remote: false,
+        is_relayed: false,
         grant: None,
         is_quiet: false,
         quota: Arc::clone(workers.quota(group)),

@@ -11,7 +11,7 @@ use super::{
 use crate::{
     context::call::{Call, RpcResult},
     endpoint::layer::{Closed, Layer, Next, SocketFault},
-    methods,
+    methods::{self, table::Secrets},
     protocol::{
         error::RpcError,
         format::Json,
@@ -114,7 +114,11 @@ impl Provider {
         let arrival = Arrival {
             method: name,
             kind: Kind::of(method),
-            params: if method.has_secrets { "[…]" } else { text },
+            params: if method.secrets == Secrets::None {
+                text
+            } else {
+                "[…]"
+            },
             identity: identity(name, if WITH_ID.contains(&name) { "" } else { text }),
         };
         let decision = self.script.lock().call(arrival, call.node.host.uptime());

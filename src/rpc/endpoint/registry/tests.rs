@@ -76,6 +76,10 @@ fn methods_that_take_a_passphrase_or_a_key_are_marked() {
         let takes_one = method.names.iter().any(|name| {
             (name.starts_with("personal_") && !without.contains(name)) || others.contains(name)
         });
-        assert_eq!(method.has_secrets, takes_one, "{method:?}");
+        assert_eq!(
+            method.secrets != crate::methods::table::Secrets::None,
+            takes_one,
+            "{method:?}"
+        );
     }
 }

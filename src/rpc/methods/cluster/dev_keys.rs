@@ -1,19 +1,18 @@
-//! `cluster_devKeys`: the private keys that the node prints at its start, for programs on its machine.
+//! `cluster_devKeys`: the test keys for programs on the node's machine, and all keys for its owner.
 
 use crate::{
-    context::call::RpcResult,
+    context::call::{Call, RpcResult},
     methods::table::{Method, methods},
     protocol::format::{Json, List, Object},
 };
-use praline_chain::Chain;
-use std::sync::Arc;
 
 pub(super) const METHODS: &[Method] = methods![
     local secret "cluster_devKeys" => dev_keys;
 ];
 
 /// Returns the dev accounts as `[{address, privateKey}]`, in order.
-async fn dev_keys(chain: Arc<Chain>) -> RpcResult {
+async fn dev_keys(call: Call) -> RpcResult {
+    let chain = call.chain().await?;
     // The config may lack the key of a genesis account.
     let mut accounts = chain.spec().accounts.clone();
     accounts.retain(|account| !account.key.is_zero());
@@ -21,6 +20,7 @@ async fn dev_keys(chain: Arc<Chain>) -> RpcResult {
     let mut random = chain.random_accounts().to_vec();
     random.retain(|account| chain.has_account(account.address) && !accounts.contains(account));
     accounts.append(&mut random);
+    accounts.retain(|account| call.may_read_key(&chain, account.address));
     Ok(Json::build(|out| {
         List::write(out, |list| {
             for account in &accounts {

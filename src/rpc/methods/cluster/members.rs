@@ -91,6 +91,12 @@ async fn identity(call: Call, with_rules: Option<bool>) -> RpcResult {
         if is_admin {
             let (rules, kept) = (&call.node.rules, call.backend.kept_history());
             let mut config = json!(rules.values);
+            let mut copied = json!(rules.config.copied);
+            for values in [&mut config, &mut copied] {
+                if let Some(endpoint) = values.get_mut("server.rpc_endpoint") {
+                    *endpoint = json!(call.shown_endpoint());
+                }
+            }
             config["storage.keep_history"] = json!(kept.blocks.map(|window| window.to_string()));
             config["storage.prune_wait_seconds"] = json!(kept.wait_seconds);
             let is_logged =
@@ -98,7 +104,7 @@ async fn identity(call: Call, with_rules: Option<bool>) -> RpcResult {
             let settings = is_logged.then(|| chain.policy().values());
             for (key, value) in [
                 ("config", config),
-                ("memberConfig", json!(rules.config.copied)),
+                ("memberConfig", copied),
                 ("settings", json!(settings)),
             ] {
                 o.key(key).extend(value.to_string().bytes());

@@ -1,10 +1,7 @@
 //! Describes the node and its fork. Foundry, Hardhat's plugins and other frameworks choose their behaviour by these fields.
 
 use crate::{
-    context::{
-        access::Access,
-        call::{Call, RpcResult},
-    },
+    context::call::{Call, RpcResult},
     methods::{
         eth::web3,
         table::{Method, methods},
@@ -73,10 +70,9 @@ async fn node_info(call: Call) -> RpcResult {
         });
         o.object("forkConfig", |o| {
             let upstream = call.backend.upstream().filter(|_| chain.fork().is_some());
-            // The URL usually holds a provider's key, so it is as secret as the private keys.
-            let shows_key = call.check_access_for(call.method, Access::Secret).is_ok();
+            // The URL usually holds a provider's key, so it is as secret as the user's own keys.
             let url = upstream.as_ref().and_then(|upstream| {
-                if shows_key {
+                if call.caller.is_owner {
                     upstream.secret_url()
                 } else {
                     upstream.host()

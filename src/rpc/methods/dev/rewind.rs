@@ -2,7 +2,7 @@
 
 use crate::{
     context::{
-        access::Access,
+        access::{Access, FOR_THE_OWNER},
         call::{Call, RpcResult},
     },
     methods::table::{Method, methods},
@@ -28,7 +28,7 @@ pub(super) const METHODS: &[Method] = methods![
     cheat object "anvil_reorg" => reorg;
     cheat "anvil_rollback" => rollback;
     cheat "debug_setHead" => set_head;
-    cheat secret "anvil_reset" | "hardhat_reset" => reset;
+    cheat secret_url "anvil_reset" | "hardhat_reset" => reset;
     admin secret unreplicated "anvil_setRpcUrl" => set_rpc_url;
 ];
 
@@ -217,9 +217,10 @@ async fn replace_chain(call: Call, mut options: ResetOptions) -> RpcResult {
 fn check_url(call: &Call, what: &str) -> Result<(), RpcError> {
     call.check_access_for(what, Access::Admin)?;
     let upstream = call.backend.upstream();
-    if upstream.is_some_and(|upstream| upstream.sends_keys_anywhere()) {
-        let what = format!("with `--fork-header` and no `--fork-url`, {what}");
-        call.check_access_for(&what, Access::Secret)?;
+    if upstream.is_some_and(|upstream| upstream.sends_keys_anywhere()) && !call.caller.is_owner {
+        return Err(RpcError::unauthorized(format!(
+            "with `--fork-header` and no `--fork-url`, {what} {FOR_THE_OWNER}"
+        )));
     }
     Ok(())
 }

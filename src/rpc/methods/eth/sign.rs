@@ -55,6 +55,7 @@ fn account(chain: &Chain, address: Address, now_ms: u64) -> Result<DevAccount, R
 /// Returns the account, even if it was just added or unlocked through another node.
 async fn account_of(call: &Call, address: Address) -> Result<DevAccount, RpcError> {
     let chain = call.chain().await?;
+    call.check_signer(&chain, address)?;
     account(&chain, address, call.backend.now_ms())
 }
 
@@ -178,6 +179,7 @@ async fn sign_transaction(
 ) -> RpcResult {
     let _memory = reserve_for(&call, &request)?;
     let (chain, sender, transaction) = complete(&call, request).await?;
+    call.check_signer(&chain, sender)?;
     let now_ms = call.backend.now_ms();
     let account = match (chain.open_key(sender, now_ms), passphrase) {
         (Err(Rejection::AccountLocked(_)), Some(Passphrase(hash))) => chain

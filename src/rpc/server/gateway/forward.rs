@@ -13,6 +13,7 @@ use crate::{
             client,
             parts::Parts,
             response::{JSON, crowded, plain, text},
+            sender::{Arrival, identify},
         },
         socket::websocket,
     },
@@ -181,13 +182,17 @@ impl Forwarded {
             headers.insert(IDEMPOTENCY_KEY, hex::encode(key).parse().ok()?);
         }
 
-        let is_local = connection.remote.is_none();
-        let sender = client::of(&headers, is_local, false);
+        let arrival = Arrival {
+            is_local: connection.remote.is_none(),
+            is_socket,
+            ..Arrival::default()
+        };
+        let sender = identify(&headers, arrival);
 
         // Without its slash, the path would become a part of the member's host name.
         path.starts_with('/').then(|| Self {
             gateway: Arc::clone(gateway),
-            group: client::place(&headers, sender, is_local),
+            group: sender.group,
             method: request.method().clone(),
             path: path.to_owned(),
             headers,

@@ -6,8 +6,10 @@ use super::{
     page,
     parts::Parts,
     probes::{HEALTH, METRICS, READY},
+    refusals::{self, Refused},
     response::{JSON, plain, text},
     route::Target,
+    sender::Sender,
     token::{self, Denied},
 };
 use crate::{
@@ -59,6 +61,7 @@ pub(super) fn enter_from_gateway(
 
 /// The decision about a request.
 pub(super) struct Admission {
+    pub(super) sender: Sender,
     pub(super) caller: Caller,
     /// The response, if the request is not admitted.
     pub(super) refusal: Option<Response<Parts>>,
@@ -94,7 +97,8 @@ pub(super) async fn admit(
         },
         None => (None, None),
     };
-    let mut caller = client::caller(request, grant, link, shared);
+    let sender = client::sender(request, link, shared);
+    let mut caller = client::caller(request.headers(), sender, grant, link, shared);
     if let (true, Some(secret), Some(url)) = (is_in_path, secret, &mut caller.server_url) {
         // Keep the token in the base URL, so that the URL of a new branch works for the client that created it.
         *url = [&**url, token::PATH, &secret].concat().into();
@@ -103,12 +107,17 @@ pub(super) async fn admit(
     let headers = request.headers();
     let has_token = caller.grant.is_some()
         || (is_preflight && (is_in_path || origins::announces_token(headers)));
-    let is_welcome = caller.is_quiet || shared.origins.admit(headers, has_token);
+    let is_welcome = shared.origins.admit(sender.source, headers, has_token);
     if denied.is_none() && !is_welcome && !is_probe {
-        origins::report_refusal(headers);
+        refusals::report(Refused::Origin, headers, shared);
+        // The node's own page at a new name needs only the second flag.
+        if !client::has_accepted_host(headers, &shared.hosts) {
+            refusals::report(Refused::Host, headers, shared);
+        }
         let message =
             "This Origin is not allowed; name it with `--allow-origin` or in the config.\n";
         return Admission {
+            sender,
             caller,
             refusal: Some(text(StatusCode::FORBIDDEN, message)),
             reader: None,
@@ -121,10 +130,11 @@ pub(super) async fn admit(
             Some(grant) => Box::pin(token::confirm(grant, &caller, shared.main()))
                 .await
                 .err(),
-            None => admit_anonymous(headers, &mut caller, shared).err(),
+            None => admit_anonymous(&mut caller, shared).err(),
         };
     }
     Admission {
+        sender,
         caller,
         refusal: denied.as_ref().map(deny),
         reader: headers.get(header::ORIGIN).filter(|_| is_welcome).cloned(),
@@ -145,21 +155,12 @@ fn may_show_status(request: &Request<Incoming>, shared: &Shared) -> bool {
 }
 
 /// Admits a caller without a token, and gives it a place among the guests if it needs one.
-fn admit_anonymous(
-    headers: &HeaderMap,
-    caller: &mut Caller,
-    shared: &Shared,
-) -> Result<(), Denied> {
+fn admit_anonymous(caller: &mut Caller, shared: &Shared) -> Result<(), Denied> {
     let context = shared.main();
     let has_tokens = !context.backend.local().tokens().is_empty();
-    // The start refuses both cases, but cannot see another member's token or a separate gateway.
-    if context.node.settings.anonymous.is_none() {
-        if has_tokens {
-            return Err(Denied::TokensWithoutRole);
-        }
-        if shared.has_own_keys && caller.is_forwarded && headers.contains_key(wire::CLUSTER) {
-            return Err(Denied::OwnKeysWithoutRole);
-        }
+    // The start refuses this, but cannot see the token that another member creates later.
+    if has_tokens && context.node.settings.anonymous.is_none() {
+        return Err(Denied::TokensWithoutRole);
     }
 
     context
@@ -222,7 +223,8 @@ pub(super) fn refusal(
             && caller.grant.is_none()
             && shared.origins != Origins::Any);
     let is_rebound = is_suspect && client::may_be_rebound(headers, &shared.hosts);
-    if is_rebound || !shared.hosts.accept(client::host(headers)) {
+    if is_rebound || !client::has_accepted_host(headers, &shared.hosts) {
+        refusals::report(Refused::Host, headers, shared);
         return Some(text(
             StatusCode::FORBIDDEN,
             "This Host is not allowed; add its name with `--allowed-hosts` or in the config.\n",

@@ -1,33 +1,30 @@
-//! Determines the sender of a request: a local program, another machine, or a web page.
-//!
-//! Browsers send a page's `Origin` with every `POST` and WebSocket, and the page cannot change it. A same-origin `GET`
-//! has none. After DNS rebinding, a request to this server is same-origin, and only `Host` reveals that. Browser
-//! extensions and the members' own pages do not count as web pages.
+//! Builds the caller of a request, and reads the headers and addresses that describe its client.
 
+use super::{
+    owner,
+    sender::{self, Arrival, Sender, identify},
+};
 use crate::{
-    context::{
-        access::Client,
-        caller::{Caller, Grant},
-    },
+    context::caller::{Caller, Grant},
     protocol::limits::Group,
     server::{
         config::Hosts,
         gateway::wire,
         shared::{Link, Shared},
+        socket::websocket,
     },
 };
-use hyper::{
-    HeaderMap, Request,
-    header::{self, HeaderValue},
-};
+use hyper::{HeaderMap, Method, Request, header};
 use std::{
-    net::SocketAddr,
+    net::{IpAddr, SocketAddr},
     path::Path,
     sync::{Arc, LazyLock},
 };
 
-/// Headers added by proxies. A proxy may forward clients from anywhere, even if it runs on this machine.
-const OF_PROXIES: [&str; 4] = ["forwarded", "via", "x-forwarded-for", "x-real-ip"];
+/// The queries with which a relay asks whether it may serve a request, and a WebSocket.
+const ADMIT_HTTP: &str = "admit=http";
+const ADMIT_SOCKET: &str = "admit=socket";
+
 /// The origins of browser extensions such as wallets, which users install.
 const EXTENSIONS: [&str; 3] = [
     "chrome-extension://",
@@ -35,51 +32,63 @@ const EXTENSIONS: [&str; 3] = [
     "safari-web-extension://",
 ];
 
-/// Returns the caller of a request with this token, which came over this connection.
-pub(crate) fn caller<B>(
-    request: &Request<B>,
+/// Returns the sender of a request that came over this connection. A token must be gone from its path.
+pub(crate) fn sender<B>(request: &Request<B>, link: &Link, shared: &Shared) -> Sender {
+    let headers = request.headers();
+    let context = shared.main();
+    let arrival = Arrival {
+        is_local: link.is_local,
+        is_socket: websocket::is_upgrade(request) || relay_question(request) == Some(ADMIT_SOCKET),
+        has_own_origin: has_own_origin(headers, &shared.hosts, || {
+            let members = context.backend.status().members.into_iter();
+            members.map(|member| member.member.rpc_address).collect()
+        }),
+        has_secret: owner::has_secret(request, shared),
+        // The member that relays a request has already asked for its own secret.
+        is_restricted: link.front.is_none() && context.node.policy().is_restricted(),
+    };
+    identify(headers, arrival)
+}
+
+/// Returns the query of a relay that only asks what the node would do with a client's request.
+pub(super) fn relay_question<B>(request: &Request<B>) -> Option<&str> {
+    let query = request.uri().query()?;
+    let is_asked = [ADMIT_HTTP, ADMIT_SOCKET].contains(&query)
+        && request.method() == Method::GET
+        && request.headers().contains_key(sender::RELAY);
+    is_asked.then_some(query)
+}
+
+/// Returns the caller of a request with this sender and this token.
+pub(crate) fn caller(
+    headers: &HeaderMap,
+    sender: Sender,
     grant: Option<Grant>,
     link: &Link,
     shared: &Shared,
 ) -> Caller {
-    let headers = request.headers();
-    let context = shared.main();
-    let is_own_page = is_own_page(headers, &shared.hosts, || {
-        let members = context.backend.status().members.into_iter();
-        members.map(|member| member.member.rpc_address).collect()
-    });
-    let is_local = super::owner::is_trusted(request, link, shared);
-    let client = of(headers, is_local, is_own_page);
-    let is_forwarded = client != Client::Local && is_forwarded(headers);
-    let group = place(headers, client, is_local).with_token(grant.is_some());
-    let quota = context.node.workers.quota(group);
+    let group = sender.group.with_token(grant.is_some());
+    let quota = shared.main().node.workers.quota(group);
     let threads = match group {
         Group::ForeignPages => &quota.threads,
         Group::Local | Group::Remote | Group::TokenHolders => &link.threads,
     };
     Caller {
-        client,
+        client: sender.client,
+        is_owner: sender.is_owner && grant.is_none(),
+        is_remote: sender.is_remote,
+        is_relayed: sender.is_relayed,
         grant: grant.map(Arc::new),
-        is_quiet: is_own_page,
+        is_quiet: sender.is_quiet,
         threads: Arc::clone(threads),
         quota: Arc::clone(quota),
         session: None,
         server_url: server_url(headers),
-        is_forwarded,
+        is_forwarded: sender.is_forwarded,
         front: link.front,
         attempt: None,
         gathered: None,
         guest: None,
-    }
-}
-
-/// Returns the group of a request's sender, regardless of its token.
-pub(crate) fn place(headers: &HeaderMap, client: Client, is_local: bool) -> Group {
-    match client {
-        Client::Local => Group::Local,
-        _ if is_foreign(headers, client) => Group::ForeignPages,
-        _ if is_local && !is_forwarded(headers) => Group::Local,
-        _ => Group::Remote,
     }
 }
 
@@ -126,32 +135,11 @@ fn is_local_where(in_container: bool, caller: SocketAddr, own: Option<SocketAddr
     caller.is_loopback() || (!in_container && has_own_address())
 }
 
-/// Returns the sender of a request with these headers. `is_own_page` is the result of [`is_own_page`].
-pub(crate) fn of(headers: &HeaderMap, is_local: bool, is_own_page: bool) -> Client {
-    if is_from_page(headers, is_own_page) {
-        Client::Page
-    } else if is_local && !is_forwarded(headers) {
-        Client::Local
-    } else {
-        Client::Remote
-    }
-}
-
-/// Returns whether a proxy forwarded the request. Its client chooses `Origin`, but cannot remove these headers.
-fn is_forwarded(headers: &HeaderMap) -> bool {
-    headers
-        .keys()
-        .any(|name| OF_PROXIES.contains(&name.as_str()))
-}
-
-/// Returns whether the request comes from a page of another site. Local pages, such as a dapp in development, and
-/// browser extensions are trusted as the user's own.
-fn is_foreign(headers: &HeaderMap, client: Client) -> bool {
-    let origin = headers.get(header::ORIGIN);
-    let origin = origin
-        .and_then(|value| value.to_str().ok())
-        .unwrap_or_default();
-    client == Client::Page && !is_extension(origin) && !is_loopback_origin(origin)
+/// Returns whether an address is that of one of this machine's interfaces.
+pub(super) fn is_of_this_machine(address: IpAddr) -> bool {
+    // A laptop's addresses change while a node runs.
+    let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
+    interfaces.iter().any(|interface| interface.ip() == address)
 }
 
 pub(super) fn is_extension(origin: &str) -> bool {
@@ -175,18 +163,13 @@ fn is_loopback(address: &str) -> bool {
     praline_types::is_loopback_host(host_name(address))
 }
 
-fn is_from_page(headers: &HeaderMap, is_own_page: bool) -> bool {
-    if headers.contains_key(header::ORIGIN) {
-        return !is_own_page;
-    }
-    // Browsers send this header also without an `Origin`, for example with images.
-    let site = headers.get("sec-fetch-site").map(HeaderValue::as_bytes);
-    matches!(site, Some(b"cross-site" | b"same-site"))
-}
-
-/// Returns whether the page of a member sent the request. `hosts` are this server's names, and `members` returns the
+/// Returns whether `Origin` is that of a member's page. `hosts` are this server's names, and `members` returns the
 /// addresses of all members' servers.
-fn is_own_page(headers: &HeaderMap, hosts: &Hosts, members: impl FnOnce() -> Vec<String>) -> bool {
+fn has_own_origin(
+    headers: &HeaderMap,
+    hosts: &Hosts,
+    members: impl FnOnce() -> Vec<String>,
+) -> bool {
     let text = |name| headers.get(name).and_then(|value| value.to_str().ok());
     let Some(origin) = text(header::ORIGIN) else {
         return false;
@@ -224,6 +207,16 @@ pub(super) fn host(headers: &HeaderMap) -> &str {
     host.and_then(|host| host.to_str().ok()).unwrap_or_default()
 }
 
+/// Returns whether the `Host` of a request is accepted. A relay that listens for other machines
+/// knows its names no better than an open server does.
+pub(super) fn has_accepted_host(headers: &HeaderMap, hosts: &Hosts) -> bool {
+    let is_of_open_relay = || {
+        let address = headers.get(sender::RELAY)?.to_str().ok()?;
+        Some(!address.parse::<IpAddr>().ok()?.to_canonical().is_loopback())
+    };
+    hosts.accept(host(headers)) || (!hosts.is_chosen && is_of_open_relay() == Some(true))
+}
+
 /// Returns whether `User-Agent` names a browser. A page can change that header on requests whose response it may read,
 /// so `false` does not prove that the client is a program.
 pub(super) fn is_browser(headers: &HeaderMap) -> bool {
@@ -249,4 +242,4 @@ pub(crate) fn host_name(host: &str) -> &str {
 }
 
 #[cfg(test)]
-mod tests;
+pub(super) mod tests;

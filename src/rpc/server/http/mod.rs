@@ -14,9 +14,11 @@ pub(crate) mod page;
 pub(crate) mod parts;
 mod pool;
 mod probes;
+mod refusals;
 mod relay;
 pub(super) mod response;
 mod route;
+pub(crate) mod sender;
 pub(crate) mod token;
 mod typos;
 
@@ -27,7 +29,12 @@ use super::{
     socket::websocket,
 };
 use crate::{
-    context::{access::Client, call::Call, caller::Caller, peers::Opening},
+    context::{
+        access::{Client, SECRET_PATH},
+        call::Call,
+        caller::Caller,
+        peers::Opening,
+    },
     endpoint::Endpoint,
 };
 use admission::{Admission, admit, refusal};
@@ -38,11 +45,11 @@ use hyper::{
     body::{Bytes, Incoming},
     header::{self, HeaderValue},
 };
-use owner::SECRET_PATH;
 use parts::Parts;
 use probes::{HEALTH, METRICS, READY, metrics, ready};
 use response::{JSON, TEXT, crowded, plain, text};
 use route::{RouteError, Target};
+use sender::Sender;
 use std::{convert::Infallible, sync::Arc};
 
 /// Handles a gateway's attempt for as long as the gateway wants it. The request carries its
@@ -95,6 +102,7 @@ pub(super) async fn respond(
         )
     });
     let Admission {
+        sender,
         caller,
         refusal: denied,
         reader,
@@ -131,7 +139,7 @@ pub(super) async fn respond(
             Ok(Some(peer)) => {
                 let opening = Opening {
                     from: peers.own(),
-                    is_local: owner::is_trusted(&request, link, shared),
+                    is_local: sender.is_trusted,
                     front: shared.main().node.policy(),
                 };
                 *request.uri_mut() = uri;
@@ -154,7 +162,7 @@ pub(super) async fn respond(
     let is_backup = *request.method() == Method::GET
         && is_path_of_backup(request.uri().path(), caller.client, shared)
         && !websocket::is_upgrade(&request)
-        && shared.hosts.accept(client::host(request.headers()));
+        && client::has_accepted_host(request.headers(), &shared.hosts);
     let mut response = if let Some(response) = refused {
         response.map(Either::Left)
     } else if is_backup {
@@ -163,7 +171,7 @@ pub(super) async fn respond(
         let response = Box::pin(explorer::respond(request, &caller, shared, link)).await;
         response.map(Either::Left)
     } else {
-        let response = route(request, caller, shared, link).await;
+        let response = route(request, sender, caller, shared, link).await;
         response.map(Either::Left)
     };
     let headers = response.headers_mut();
@@ -234,6 +242,7 @@ fn pool_response(result: Result<Option<serde_json::Value>, RouteError>) -> Respo
 
 async fn route(
     request: Request<Incoming>,
+    sender: Sender,
     caller: Caller,
     shared: &Arc<Shared>,
     link: &Arc<Link>,
@@ -252,13 +261,16 @@ async fn route(
     if *request.method() == Method::OPTIONS && target != Target::Unknown {
         return plain(StatusCode::OK, Bytes::new(), None);
     }
+    if is_chain && client::relay_question(&request).is_some() {
+        return text(StatusCode::OK, sender.kind(caller.grant.is_some()));
+    }
     if let Some(file) = page.filter(|file| !is_chain || !file.is_index()) {
         return page::respond(file, request.headers());
     }
     let is_get = matches!(*request.method(), Method::GET | Method::HEAD);
     let is_health = path == HEALTH || (shared.settings().numbered_branches && path == pool::HEALTH);
     if is_get && is_health && !websocket::is_upgrade(&request) {
-        return health(&request, &caller, shared, link);
+        return health(&request, &caller, shared);
     }
     if is_get && path == READY && !websocket::is_upgrade(&request) {
         return ready(shared, request.uri().query());
@@ -309,13 +321,8 @@ async fn route(
     }
 }
 
-fn health(
-    request: &Request<Incoming>,
-    caller: &Caller,
-    shared: &Shared,
-    link: &Link,
-) -> Response<Parts> {
-    let may_be_owner = link.is_local && caller.client != Client::Page && !caller.is_forwarded;
+fn health(request: &Request<Incoming>, caller: &Caller, shared: &Shared) -> Response<Parts> {
+    let may_be_owner = !caller.is_remote && !caller.is_relayed && caller.client != Client::Page;
     if may_be_owner && let Some(hint) = owner::hint(request, shared) {
         return hint;
     }

@@ -3,24 +3,18 @@
 //! CORS only hides a response from a page, and does not apply to WebSockets. A page that is not
 //! admitted is therefore refused before its request has any effect.
 
-use super::client::{host, host_name, is_extension, is_loopback_origin, origin_host};
+use super::{
+    client::{host, host_name, is_loopback_origin, is_of_this_machine, origin_host},
+    sender::Source,
+};
 use hyper::{
     HeaderMap,
     header::{self, HeaderValue},
 };
-use parking_lot::Mutex;
 use reqwest::Url;
-use std::{collections::BTreeSet, net::IpAddr};
 
 /// The time for which browsers may cache a preflight's response, in seconds.
 const PREFLIGHT_SECONDS: HeaderValue = HeaderValue::from_static("600");
-/// The number of refused origins that the terminal names. One site can have endless subdomains.
-const NAMED_MAX: usize = 32;
-/// The length of the longest origin that a browser sends: a scheme, a DNS name and a port.
-const ORIGIN_BYTES_MAX: usize = 300;
-
-/// The origins that the terminal has named. All members of a process share that terminal.
-static NAMED: Mutex<BTreeSet<Vec<u8>>> = Mutex::new(BTreeSet::new());
 
 /// The web pages that may use a server, besides wallet extensions and the members' own pages.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,7 +23,7 @@ pub enum Origins {
     None,
     /// The pages with these origins, and those with a token.
     Only(Vec<String>),
-    /// The same, and the pages on loopback or at the IP address that their request names.
+    /// The same, and the pages at an address of this machine.
     LocalAnd(Vec<String>),
     /// Every page.
     Any,
@@ -42,18 +36,14 @@ impl Default for Origins {
 }
 
 impl Origins {
-    /// Parses a list with commas. An origin on loopback is only worth naming to exclude the others.
+    /// Refuses a list with commas if one of its entries can match no page.
+    pub(crate) fn check(list: &str) -> Result<(), String> {
+        entries(list).try_for_each(|entry| entry.map(drop))
+    }
+
+    /// Parses a checked list. An origin on loopback is only worth naming to exclude the others.
     pub(crate) fn parse(list: &str) -> Self {
-        // Users paste the URL of their page, while browsers send only its origin.
-        let origin_of = |text: &str| match Url::parse(text).map(|url| url.origin()) {
-            Ok(origin) if origin.is_tuple() => origin.ascii_serialization(),
-            _ => text.to_owned(),
-        };
-        let entries = list.split(',').map(str::trim);
-        let origins: Vec<_> = entries
-            .filter(|text| !text.is_empty())
-            .map(origin_of)
-            .collect();
+        let origins: Vec<_> = entries(list).flatten().collect();
 
         if origins.iter().any(|origin| origin == "*") {
             Self::Any
@@ -79,21 +69,21 @@ impl Origins {
     }
 
     /// Returns whether a request is admitted. One without an `Origin` always is.
-    pub(super) fn admit(&self, headers: &HeaderMap, has_token: bool) -> bool {
-        let Some(origin) = headers.get(header::ORIGIN) else {
-            return true;
+    pub(super) fn admit(&self, source: Source, headers: &HeaderMap, has_token: bool) -> bool {
+        let origin = match (source, headers.get(header::ORIGIN)) {
+            (Source::LocalPage | Source::ForeignPage, Some(origin)) => origin,
+            _ => return true,
         };
         let origin = origin.to_str().unwrap_or_default();
         let is_in = |list: &[String]| has_token || list.iter().any(|listed| listed == origin);
-        is_extension(origin)
-            || match self {
-                Self::None => false,
-                Self::Only(list) => is_in(list),
-                Self::LocalAnd(list) => {
-                    is_in(list) || is_loopback_origin(origin) || is_at_host(origin, headers)
-                }
-                Self::Any => true,
+        match self {
+            Self::None => false,
+            Self::Only(list) => is_in(list),
+            Self::LocalAnd(list) => {
+                source == Source::LocalPage || is_in(list) || is_at_own_address(origin, headers)
             }
+            Self::Any => true,
+        }
     }
 
     /// Adds the headers with which an admitted page may read a response.
@@ -108,11 +98,70 @@ impl Origins {
     }
 }
 
-/// Returns whether a page comes from the IP address that its request names, as an app that a phone
-/// opens on the developer's machine does. A name would not do, because it may have been rebound.
-fn is_at_host(origin: &str, headers: &HeaderMap) -> bool {
-    let host = host_name(host(headers));
-    host.parse::<IpAddr>().is_ok() && origin_host(origin) == host
+/// Returns the entries of a list with commas, in the form in which browsers send them.
+fn entries(list: &str) -> impl Iterator<Item = Result<String, String>> {
+    let entries = list.split(',').map(str::trim);
+    entries.filter(|text| !text.is_empty()).map(origin_of)
+}
+
+/// Returns the origin that an entry means. Users paste the URL of their page.
+fn origin_of(text: &str) -> Result<String, String> {
+    const EXAMPLE: &str = "https://app.example";
+    // Some browsers send `file://` for a file.
+    if ["*", "null", "file://"].contains(&text) {
+        return Ok(text.to_owned());
+    }
+    if text.contains('*') {
+        return Err(format!(
+            "`{text}` is a pattern, which matches no page; name each origin in full, as in \
+             `{EXAMPLE}`"
+        ));
+    }
+
+    let with_host = |text: &str| {
+        let url = Url::parse(text).ok()?;
+        let name = url.host_str()?;
+        let is_name = |c: char| c.is_ascii_alphanumeric() || "-_.:[]".contains(c);
+        let is_hidden = name.starts_with('.') && url.origin().is_tuple();
+        (name.chars().all(is_name) && !is_hidden).then_some(url)
+    };
+    let address = |url: &Url| {
+        let port = url.port().map_or_default(|port| format!(":{port}"));
+        format!("{}{port}", url.host_str().unwrap_or_default())
+    };
+    let example = match with_host(text) {
+        _ if text.starts_with("file:") => {
+            return Err(format!(
+                "`{text}` is a file, which has no origin; serve it from localhost, or write `null`"
+            ));
+        }
+        Some(url) if !["ws", "wss"].contains(&url.scheme()) => {
+            return Ok(format!("{}://{}", url.scheme(), address(&url)));
+        }
+        Some(url) => format!(
+            "{}://{}",
+            url.scheme().replacen("ws", "http", 1),
+            address(&url)
+        ),
+        None if text.contains("://") => EXAMPLE.to_owned(),
+        None => with_host(&format!("https://{text}")).map_or(EXAMPLE.to_owned(), |url| {
+            let is_local = is_loopback_origin(url.as_str().trim_end_matches('/'));
+            let scheme = if is_local { "http" } else { "https" };
+            format!("{scheme}://{}", address(&url))
+        }),
+    };
+    Err(format!(
+        "`{text}` is not the origin of a web page; write it as `{example}`"
+    ))
+}
+
+/// Returns whether a page comes from an IP address of this machine, as an app that a phone opens on
+/// the developer's machine does. Behind a container's published port, only `Host` has that address.
+/// A name would not do, because it may have been rebound.
+fn is_at_own_address(origin: &str, headers: &HeaderMap) -> bool {
+    let name = origin_host(origin);
+    name.parse()
+        .is_ok_and(|address| name == host_name(host(headers)) || is_of_this_machine(address))
 }
 
 /// Returns whether a preflight asks to send a token in a header.
@@ -130,39 +179,6 @@ pub(super) fn allow_preflight(headers: &mut HeaderMap, wanted: Option<HeaderValu
     let wanted = wanted.unwrap_or(HeaderValue::from_static("content-type"));
     headers.insert(header::ACCESS_CONTROL_ALLOW_HEADERS, wanted);
     headers.insert(header::ACCESS_CONTROL_MAX_AGE, PREFLIGHT_SECONDS);
-}
-
-/// Names the origin of a refused request in the terminal, because its page cannot read the refusal.
-pub(super) fn report_refusal(headers: &HeaderMap) {
-    let origin = headers.get(header::ORIGIN).map(HeaderValue::as_bytes);
-    let warning = origin.and_then(|origin| first_warning(origin, &mut NAMED.lock()));
-    if let Some(warning) = warning {
-        tracing::warn!("{warning}");
-    }
-}
-
-/// Returns the warning about an origin, unless it is among those that were `named` before.
-fn first_warning(origin: &[u8], named: &mut BTreeSet<Vec<u8>>) -> Option<String> {
-    let origin = &origin[..origin.len().min(ORIGIN_BYTES_MAX)];
-    if named.len() > NAMED_MAX || !named.insert(origin.to_vec()) {
-        return None;
-    }
-    if named.len() > NAMED_MAX {
-        return Some("refused web pages of further origins, which are not listed".to_owned());
-    }
-
-    // A host name may contain `$(`, and users paste the flag into a shell.
-    let is_plain = |byte: &u8| byte.is_ascii_alphanumeric() || b":/.-_".contains(byte);
-    let shown = origin.escape_ascii();
-    Some(if origin == b"null" {
-        "refused a web page without an origin, such as a local file; serve it from localhost, or \
-         pass `--allow-origin null`, which also admits the sandboxed frames of any site"
-            .to_owned()
-    } else if origin.iter().all(is_plain) {
-        format!("refused a web page; if you trust it, pass `--allow-origin {shown}`")
-    } else {
-        format!("refused the web page \"{shown}\"; if you trust it, name it with `--allow-origin`")
-    })
 }
 
 #[cfg(test)]

@@ -40,11 +40,6 @@ pub(crate) enum Denied {
          ROLE`; {GET_A_TOKEN}"
     )]
     TokensWithoutRole,
-    #[error(
-        "this node signs with its user's own keys, so it serves other machines only after a \
-         restart with `--anonymous ROLE`"
-    )]
-    OwnKeysWithoutRole,
     #[error("{}", Doubt::NoMajority)]
     Unconfirmed,
     #[error(

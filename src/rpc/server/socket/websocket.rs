@@ -72,7 +72,7 @@ fn has_token(headers: &HeaderMap, name: header::HeaderName, token: &str) -> bool
 }
 
 /// Returns whether a request opens a WebSocket.
-pub(crate) fn is_upgrade(request: &Request<Incoming>) -> bool {
+pub(crate) fn is_upgrade<B>(request: &Request<B>) -> bool {
     let headers = request.headers();
     has_token(headers, header::CONNECTION, "upgrade")
         && has_token(headers, header::UPGRADE, "websocket")

@@ -33,6 +33,7 @@ async fn a_rebound_name_is_refused() {
         config.hosts = crate::Hosts {
             own: vec!["localhost".to_owned(), "dev.example".to_owned()],
             accepts_others: false,
+            is_chosen: true,
         };
     })
     .await;

@@ -118,6 +118,7 @@ async fn the_page_is_guarded_as_the_rpc_is_and_can_be_taken_away() {
         config.hosts = crate::Hosts {
             own: vec!["localhost".to_owned()],
             accepts_others: false,
+            is_chosen: true,
         };
         config.origins = Origins::None;
         config.settings.page = node != 2;
@@ -183,7 +184,7 @@ async fn requests_of_the_page_are_not_printed() {
         let length = body.len();
         format!(
             "POST / HTTP/1.1\r\nhost: 127.0.0.1:8545\r\nconnection: close\r\norigin: {origin}\r\n\
-             content-length: {length}\r\n\r\n{body}"
+             user-agent: Mozilla/5.0\r\ncontent-length: {length}\r\n\r\n{body}"
         )
     };
     for (origin, method) in [

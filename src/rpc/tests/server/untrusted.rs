@@ -200,7 +200,7 @@ async fn table(columns: &[Column]) -> String {
         ),
         ("create, list and revoke tokens", Access::Tokens, true),
         (
-            "read the private keys of the dev accounts",
+            "read the test keys of the dev accounts",
             Access::Secret,
             true,
         ),
@@ -447,6 +447,7 @@ async fn a_page_with_a_rebound_name_reads_neither_metrics_nor_blobs() {
             config.hosts = crate::Hosts {
                 own: vec!["node3.lab".to_owned()],
                 accepts_others: false,
+                is_chosen: true,
             };
         }
     })

@@ -87,6 +87,10 @@ async fn earlier_blocks_are_reached_in_full() {
     let dir = tempfile::tempdir().unwrap();
     let (network, network_port) = start_upstream(dir.path()).await;
     let mut origin = Chain::at(network_port).await;
+    // Reverts with the word 7.
+    let reverter = "0x000000000000000000000000000000000000c0e1";
+    let code = json!([reverter, "0x60075f5260205ffd"]);
+    origin.call("anvil_setCode", code).await;
     origin.call("anvil_mine", json!([1_000])).await;
     let proxy = Proxy::start(network_port, Duration::ZERO).await;
     proxy.rule(|request| {
@@ -122,8 +126,7 @@ async fn earlier_blocks_are_reached_in_full() {
         let wanted = origin.call(method, params.clone()).await;
         assert_eq!(node.call(method, params).await, wanted, "{method}");
     }
-    // Reverts with the word 7.
-    let reverting = json!([{"data": "0x60075f5260205ffd"}, "0x1"]);
+    let reverting = json!([{"to": reverter}, "0x100"]);
     let error = node.error("eth_call", reverting.clone()).await;
     assert!(error.contains(&word(7)), "{error}");
     assert_eq!(error, origin.error("eth_call", reverting).await);

@@ -1,7 +1,7 @@
 //! Applies the entries about the policy. The main chain stores the policy, and each chain adopts it by an entry of its
 //! own, so that a sleeping chain stays asleep.
 
-use super::{Declaration, Keys, Policy, Values, digest, spec};
+use super::{Declaration, KeyKinds, Keys, Policy, Values, digest, spec};
 use crate::{
     ApplyError, Chain, Fork, Rejection, archive::StateChanges, command::SettingsChange,
     history::History,
@@ -85,6 +85,8 @@ pub enum PolicyChange {
         /// The name of the creator's token.
         token: String,
     },
+    /// Records the kinds of a start's keys on the main chain.
+    KeyKinds(KeyKinds),
 }
 
 impl PolicyChange {
@@ -140,6 +142,9 @@ impl Chain {
                     self.follow_adopted();
                     self.apply_settings(change, history, changes)?;
                 }
+            }
+            PolicyChange::KeyKinds(kinds) => {
+                Arc::make_mut(&mut self.appendix.key_kinds).extend(kinds);
             }
             PolicyChange::Creator { number, token } => {
                 Arc::make_mut(&mut self.appendix.catalogue)

@@ -7,6 +7,7 @@
 //! ```text
 //! entries   what the log's entries about the policy do to a chain
 //! history   the further rules for the settings that delete history
+//! key_kinds which of the configs' keys are the user's own
 //! spec      the settings that are a part of the chain spec, and the cheats that change them
 //! ```
 //!
@@ -14,6 +15,7 @@
 
 mod entries;
 pub mod history;
+mod key_kinds;
 pub mod spec;
 #[cfg(test)]
 mod tests;
@@ -21,6 +23,7 @@ mod tests;
 use crate::accounts::DevAccount;
 use alloy::primitives::{Address, B256, keccak256};
 pub use entries::{Adopted, PolicyChange};
+pub use key_kinds::{KeyKind, KeyKinds};
 use praline_types::MemberId;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;

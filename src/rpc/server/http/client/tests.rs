@@ -1,7 +1,7 @@
 #![allow(clippy::unwrap_used)]
 
 use super::*;
-use hyper::header::HeaderName;
+use hyper::header::{HeaderName, HeaderValue};
 
 #[test]
 fn the_name_of_a_host() {
@@ -17,7 +17,7 @@ fn the_name_of_a_host() {
 }
 
 /// Headers from lines.
-fn headers(lines: &str) -> HeaderMap {
+pub(crate) fn headers(lines: &str) -> HeaderMap {
     let pairs = lines.split('|').filter(|line| !line.is_empty());
     let pairs = pairs.map(|line| line.split_once(": ").unwrap());
     pairs
@@ -28,106 +28,51 @@ fn headers(lines: &str) -> HeaderMap {
 }
 
 #[test]
-#[allow(clippy::too_many_lines)] // a table
-fn pages_and_proxies_are_distinguished_from_programs() {
+fn the_origin_of_this_server_is_an_own_one_unless_its_name_may_be_rebound() {
     let any = Hosts::default();
     let named = Hosts {
         own: vec!["dev.example".to_owned()],
         accepts_others: false,
+        is_chosen: true,
     };
-    for (lines, hosts, client) in [
-        ("host: localhost:8545", &any, Client::Local),
-        ("host: x", &any, Client::Local),
-        ("", &any, Client::Local),
-        // A dapp, and a page without an origin (a local file or a sandboxed frame).
+    for (host, origin, hosts, expected) in [
+        ("localhost:8545", "http://localhost:8545", &any, true),
+        ("127.0.0.1:8545", "http://127.0.0.1:8545", &any, true),
+        ("[::1]:8545", "http://[::1]:8545", &any, true),
+        ("localhost:8545", "http://localhost:3000", &any, false),
+        ("dev.example", "https://dev.example", &named, true),
+        ("dev.example", "https://dev.example", &any, false),
         (
-            "host: localhost:8545|origin: http://localhost:3000",
+            "evil.example:8545",
+            "http://evil.example:8545",
             &named,
-            Client::Page,
-        ),
-        ("host: localhost:8545|origin: null", &named, Client::Page),
-        (
-            "host: localhost:8545|origin: chrome-extension://abc",
-            &named,
-            Client::Page,
-        ),
-        (
-            "host: localhost:8545|sec-fetch-site: cross-site",
-            &named,
-            Client::Page,
-        ),
-        // A page that this server has served.
-        (
-            "host: localhost:8545|origin: http://localhost:8545",
-            &any,
-            Client::Local,
-        ),
-        (
-            "host: 127.0.0.1:8545|origin: http://127.0.0.1:8545",
-            &any,
-            Client::Local,
-        ),
-        (
-            "host: [::1]:8545|origin: http://[::1]:8545",
-            &any,
-            Client::Local,
-        ),
-        (
-            "host: dev.example|origin: https://dev.example",
-            &named,
-            Client::Local,
-        ),
-        // A rebound name looks the same.
-        (
-            "host: dev.example|origin: https://dev.example",
-            &any,
-            Client::Page,
-        ),
-        (
-            "host: evil.example:8545|origin: http://evil.example:8545",
-            &named,
-            Client::Page,
-        ),
-        // Behind a proxy, all requests come from its address.
-        (
-            "host: localhost|x-forwarded-for: 203.0.113.7",
-            &named,
-            Client::Remote,
-        ),
-        (
-            "host: localhost|forwarded: for=203.0.113.7",
-            &named,
-            Client::Remote,
+            false,
         ),
     ] {
-        let headers = headers(lines);
-        let is_own = is_own_page(&headers, hosts, Vec::new);
-        assert_eq!(of(&headers, true, is_own), client, "{lines} {hosts:?}");
-        if client == Client::Local {
-            assert_eq!(of(&headers, false, is_own), Client::Remote, "{lines}");
-        }
+        let headers = headers(&format!("host: {host}|origin: {origin}"));
+        let is_own = has_own_origin(&headers, hosts, Vec::new);
+        assert_eq!(is_own, expected, "{origin} {hosts:?}");
     }
 }
 
 #[test]
-fn pages_on_this_machine_and_extensions_are_the_users_own() {
-    for (origin, expected) in [
-        ("https://evil.example", true),
-        ("http://192.168.0.7:3000", true),
-        ("http://localhost.evil.example:3000", true),
-        ("null", true),
-        ("http://localhost:3000", false),
-        ("http://127.0.0.1:5173", false),
-        ("http://[::1]:3000", false),
-        ("chrome-extension://abc", false),
+fn an_open_relay_admits_any_host_unless_the_user_has_listed_them() {
+    for (relay, is_chosen, expected) in [
+        ("0.0.0.0", false, true),
+        ("::", false, true),
+        ("0.0.0.0", true, false),
+        ("127.0.0.1", false, false),
+        ("::1", false, false),
+        ("somewhere", false, false),
     ] {
-        let headers = headers(&format!("host: localhost:8545|origin: {origin}"));
-        assert_eq!(is_foreign(&headers, Client::Page), expected, "{origin}");
+        let hosts = Hosts {
+            accepts_others: false,
+            is_chosen,
+            ..Hosts::default()
+        };
+        let headers = headers(&format!("host: chain:8545|sec-praline-relay: {relay}"));
+        assert_eq!(has_accepted_host(&headers, &hosts), expected, "{relay}");
     }
-    // An image, for example, has no `Origin`.
-    let headers = headers("host: localhost:8545");
-    assert!(is_foreign(&headers, Client::Page));
-    assert!(!is_foreign(&headers, Client::Local) && !is_foreign(&headers, Client::Remote));
 }
 
 #[test]
@@ -167,7 +112,7 @@ fn the_page_of_another_member_is_an_own_one() {
         ("null", false),
     ] {
         let headers = headers(&format!("host: 127.0.0.1:8545|origin: {origin}"));
-        let is_own = is_own_page(&headers, &Hosts::default(), members);
+        let is_own = has_own_origin(&headers, &Hosts::default(), members);
         assert_eq!(is_own, expected, "{origin}");
     }
     // Members on all interfaces, seen from another machine.
@@ -178,7 +123,7 @@ fn the_page_of_another_member_is_an_own_one() {
         ("evil.example", "evil.example:8546", false),
     ] {
         let headers = headers(&format!("host: {host}:8545|origin: http://{origin}"));
-        let is_own = is_own_page(&headers, &Hosts::default(), members);
+        let is_own = has_own_origin(&headers, &Hosts::default(), members);
         assert_eq!(is_own, expected, "{origin}");
     }
 }

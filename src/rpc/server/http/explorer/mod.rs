@@ -15,6 +15,7 @@ use super::{
     call::{self, read_body},
     client::{host, is_browser},
     parts::Parts,
+    refusals::{self, Refused},
     response::{JSON, crowded, plain, reserved},
     route::{self, RouteError, Target},
 };
@@ -161,6 +162,7 @@ async fn serve(
 fn check_access(call: &Call, headers: &HeaderMap, shared: &Shared) -> Result<(), RpcError> {
     // A page with a rebound name sends no `Origin` with a `GET`.
     if call.caller.grant.is_none() && is_browser(headers) && !shared.hosts.is_own(host(headers)) {
+        refusals::report(Refused::Host, headers, shared);
         return Err(RpcError::unauthorized(
             "contracts are not given to a name that may be a web page's: use a token or the node's address, or name it \
              with `--allowed-hosts`",
