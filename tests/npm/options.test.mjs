@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { api, installed, project, quiet } from './project.mjs';
@@ -63,6 +63,12 @@ test('a dump is written at the end, and starts other chains', async (t) => {
   await first.send('anvil_setBalance', [RICH, '0x9']);
   await first.disconnect();
   assert.equal(await balanceAt(providerOf(t, { state: { load: file } })), '0x9');
+  for (const state of [{ load: file, dump: file }, { file }]) {
+    const kept = providerOf(t, { state });
+    assert.equal(await balanceAt(kept), '0x9');
+    assert.equal(existsSync(join(project, '.fixture.json.praline')), 'file' in state);
+    await kept.disconnect();
+  }
 });
 
 test('a genesis file and flags reach the node', async (t) => {

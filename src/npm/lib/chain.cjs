@@ -3,7 +3,7 @@
 'use strict';
 
 const { writeFileSync } = require('node:fs');
-const { join } = require('node:path');
+const { join, resolve } = require('node:path');
 const { bridge } = require('./bridge.cjs');
 const { storageFlags } = require('./branch-flags.cjs');
 const { configText, keepClock, makeKeys, recall, remember } = require('./config.cjs');
@@ -57,6 +57,12 @@ async function forkProvider({ local, config, flags }) {
   // ganache reports a provider's error at once.
   if (isLikeGanache(flags)) config.fork.retries = 0;
   return made;
+}
+
+/** Returns whether one file is both loaded and written, and so carries the chain from run to run. */
+function isKeptInDump(flags) {
+  const [loaded, written] = ['--load-state', '--dump-state'].map((name) => flagValue(flags, [name, '--state']));
+  return loaded !== undefined && written !== undefined && resolve(loaded) === resolve(written);
 }
 
 /** Applies the options that need a running node: those about the addresses of dev accounts, and the time of a fork. */
@@ -118,7 +124,7 @@ class Chain {
     args.push(...(local.dbPath ? ['--data-dir', String(local.dbPath)] : storageFlags(flags)));
     args.push(...flags);
     // A dump cannot keep a random mnemonic, so its chain has the default accounts.
-    const losesPhrase = !local.dbPath && flagValue(flags, ['--data-dir']) === undefined && flagValue(flags, ['--state']) !== undefined;
+    const losesPhrase = !local.dbPath && flagValue(flags, ['--data-dir']) === undefined && isKeptInDump(flags);
     // Unlike a flag, a variable conflicts with no flag that sets the accounts.
     const random = !hasPhrase && !memory.mnemonic && !losesPhrase && isGanache(flags) ? { PRALINE_MNEMONIC_RANDOM: '12' } : {};
     const env = { ...random, ...this.owner.env, PRALINE_CONFIG_KEYS: 'test' };

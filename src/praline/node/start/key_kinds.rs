@@ -55,7 +55,7 @@ fn has_unapplied_accounts(config: &Config, chain: &Chain) -> bool {
 
 /// Writes the kinds of this start's keys to the log, if a later start may need them.
 pub(super) async fn record(shared: &Shared, member: &Member) {
-    if matches!(shared.root, Some(DataRoot::Memory | DataRoot::Temporary(_))) {
+    if !matches!(shared.root, None | Some(DataRoot::Kept(_))) {
         return;
     }
     let config = &shared.config;
