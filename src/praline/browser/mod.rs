@@ -4,6 +4,7 @@
 //! pages     port 8080: the page, the node as WebAssembly, the cluster's config
 //! built     the files of the node for tabs
 //! stores    which store each member uses, in a browser or on disk
+//! refusals  the terminal's lines about refused pages
 //! sockets   port 3000: the relay's connections      relay   its table of members and circuits
 //! ```
 //!
@@ -12,6 +13,7 @@
 
 mod built;
 mod pages;
+mod refusals;
 mod relay;
 mod sockets;
 mod stores;
@@ -29,6 +31,7 @@ use futures::future::select_all;
 use pages::{ClusterConfigs, Pages};
 use praline_net::tcp::RELAY_PREFIX;
 use praline_types::MemberId;
+use refusals::Refusals;
 use relay::Relay;
 use serde_json::json;
 use sockets::RelayPort;
@@ -249,7 +252,14 @@ pub(crate) async fn serve_tabs(
         let keys = registered.keys().into_iter();
         keys.filter_map(|key| ids.get(&key).copied()).collect()
     };
-    let pages = Pages::new(&built, cluster, Arc::clone(&stores), Box::new(running));
+    let refusals = Arc::new(Refusals::new(printer.clone()));
+    let pages = Pages::new(
+        &built,
+        cluster,
+        Arc::clone(&stores),
+        Arc::clone(&refusals),
+        Box::new(running),
+    );
     let RunBrowser {
         config,
         port,
@@ -265,6 +275,7 @@ pub(crate) async fn serve_tabs(
         cluster: config.cluster_id().0,
         members: members.collect(),
         stores,
+        refusals,
         printer: printer.clone(),
     };
     tokio::spawn(sockets::serve(relay_listener, Arc::new(relay_port)));

@@ -4,7 +4,10 @@
 //! pages on this machine get the config. It has the keys of the tabs if they are published, or for a request with the
 //! token of the printed addresses.
 
-use super::stores::Stores;
+use super::{
+    refusals::{RULE, Refusals},
+    stores::Stores,
+};
 use flate2::{Compression, write::GzEncoder};
 use http_body_util::Full;
 use hyper::{
@@ -79,6 +82,7 @@ pub(super) struct Pages {
     digest: String,
     cluster: ClusterConfigs,
     stores: Arc<Stores>,
+    refusals: Arc<Refusals>,
     #[debug(skip)]
     running: RunningTabs,
 }
@@ -146,6 +150,7 @@ impl Pages {
         built: &BTreeMap<String, Bytes>,
         cluster: ClusterConfigs,
         stores: Arc<Stores>,
+        refusals: Arc<Refusals>,
         running: RunningTabs,
     ) -> Self {
         let mut assets = BTreeMap::new();
@@ -182,6 +187,7 @@ impl Pages {
             digest,
             cluster,
             stores,
+            refusals,
             running,
         }
     }
@@ -201,8 +207,16 @@ impl Pages {
         let host = request.headers().get(header::HOST);
         let host = String::from_utf8_lossy(host.map_or(&[], |value| value.as_bytes()));
         let origin = request.headers().get(header::ORIGIN);
-        let is_foreign = origin.is_some_and(|value| !is_local_origin(value.as_bytes()));
-        if !is_read || !is_this_machine(&host) || is_foreign {
+        let foreign = match origin.map(HeaderValue::as_bytes) {
+            Some(origin) if !is_local_origin(origin) => Some(origin),
+            _ if !is_this_machine(&host) => Some(host.as_bytes()),
+            _ => None,
+        };
+        if let Some(name) = foreign {
+            self.refusals.report(name);
+            *response.body_mut() = Full::new(RULE.into());
+        }
+        if !is_read || foreign.is_some() {
             *response.status_mut() = StatusCode::FORBIDDEN;
             return response;
         }

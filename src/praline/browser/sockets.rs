@@ -6,6 +6,7 @@
 
 use super::{
     pages::is_local_origin,
+    refusals::Refusals,
     relay::{Action, QUEUE_MAX, Relay},
     stores::Stores,
 };
@@ -55,6 +56,7 @@ pub(super) struct RelayPort {
     /// The keys of the config, with the addresses of native members.
     pub(super) members: BTreeMap<PublicKey, Option<String>>,
     pub(super) stores: Arc<Stores>,
+    pub(super) refusals: Arc<Refusals>,
     pub(super) printer: Printer,
 }
 
@@ -120,11 +122,16 @@ async fn accept_native(mut stream: TcpStream, port: &RelayPort) -> Option<(TcpSt
 
 /// Refuses pages of other machines. The keys of the default config are public, so such a page could run a member.
 #[allow(clippy::result_large_err)]
-fn refuse_foreign_pages(request: &Request, response: Response) -> Result<Response, ErrorResponse> {
+fn refuse_foreign_pages(
+    request: &Request,
+    response: Response,
+    refusals: &Refusals,
+) -> Result<Response, ErrorResponse> {
     let origin = request.headers().get(ORIGIN);
-    if origin.is_none_or(|origin| is_local_origin(origin.as_bytes())) {
+    let Some(foreign) = origin.filter(|origin| !is_local_origin(origin.as_bytes())) else {
         return Ok(response);
-    }
+    };
+    refusals.report(foreign.as_bytes());
     let mut forbidden = ErrorResponse::new(None);
     *forbidden.status_mut() = StatusCode::FORBIDDEN;
     Err(forbidden)
@@ -141,7 +148,7 @@ async fn accept_tab(stream: TcpStream, port: &RelayPort) -> Option<(Socket, Publ
     let read_request = |request: &Request, response| {
         let query = request.uri().query().unwrap_or_default();
         after = query.strip_prefix("after=").map(str::to_owned);
-        refuse_foreign_pages(request, response)
+        refuse_foreign_pages(request, response, &port.refusals)
     };
     let socket = accept_hdr_async_with_config(stream, read_request, Some(config));
     let mut socket = socket.await.ok()?;

@@ -59,6 +59,7 @@ test('the relay registers no socket without a proof of the key, and no page of a
   socket.close();
   const [refusal] = await once(new WebSocket(relay, { origin: 'https://dapp.example' }), 'error');
   assert.match(refusal.message, /403/);
+  await cluster.server.until(/refused "https:\/\/dapp.example".* at localhost/g);
 });
 
 test('what one member writes, the others read (safety)', async () => {
