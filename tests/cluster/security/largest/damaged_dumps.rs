@@ -88,5 +88,6 @@ async fn no_deep_trace_ends_the_node() {
     assert!(refused.to_string().contains("trace too large"), "{refused}");
     let flat = json!([hash, {"tracer": "flatCallTracer"}]);
     let refused = wide.nodes[0].call("debug_traceTransaction", flat).await;
-    assert_eq!(refused.map(drop).unwrap_err().code(), Some(-32005));
+    let refused = refused.map(drop).unwrap_err().to_string();
+    assert!(refused.contains("too little free memory"), "{refused}");
 }
