@@ -166,7 +166,13 @@ mod tests {
                 .collect::<String>()
         });
         let names = Vec::from_iter(names.collect::<BTreeSet<_>>());
-        assert_eq!(names.join(" "), "TYPES");
+        assert_eq!(
+            names.join(" "),
+            "Address BlockId BlockNumberOrTag BlockOverrides BundleCall Bundles Bytes CallRequest \
+             FixedBytes<32> HashMap<Address,AccountOverride,FbBuildHasher<20>> Number<u64> Signed \
+             Simulation Slot SlotsByAccount StateContext TraceCallConfig TraceConfig TraceKinds \
+             Vec<CallAndTypes> Vec<ProofKey> Vec<u64> bool u64"
+        );
     }
 
     #[test]
