@@ -414,7 +414,8 @@ fn removal_events(
     removed: Option<Vec<Arc<BlockRecord>>>,
     removes_pruned: bool,
 ) -> impl Iterator<Item = ChainEvent> + use<> {
-    // Of the entries that remove blocks, only a return to a snapshot or a baseline has these outcomes.
+    // Of the entries that remove blocks, only a return to a snapshot or a baseline has these
+    // outcomes.
     let hides_logs = chain.habits().reverts_silently
         && answers
             .iter()

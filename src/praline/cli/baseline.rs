@@ -55,12 +55,13 @@ async fn ask(action: &BaselineAction, printer: &Printer) -> Result<(), BaselineE
         BaselineAction::Drop { node } => (node, "baseline_drop", json!([]), "Dropped"),
     };
     let names: Vec<String> = call(&node.url, method, params).await?;
+    let url = hide(&node.url);
     printer.text(if names.is_empty() {
-        "There is no baseline to drop".to_owned()
+        format!("There is no baseline to drop at {url}")
     } else {
-        format!("{verb} the baseline of {}", names.join(", "))
+        format!("{verb} the baseline of {} at {url}", names.join(", "))
     });
-    printer.json(&json!({"chains": names}));
+    printer.json(&json!({"chains": names, "url": url}));
     Ok(())
 }
 

@@ -12,7 +12,7 @@ use super::{
 
 /// Gives a command the node that `--url` names, or else a member of the config.
 pub(super) fn choose_node(command: &mut Command) -> Result<(), CliError> {
-    let removes_from = removes_blocks_of(command);
+    let target = target_of(command);
     let Some(node) = node_of(command) else {
         return Ok(());
     };
@@ -23,7 +23,7 @@ pub(super) fn choose_node(command: &mut Command) -> Result<(), CliError> {
     let members = configured_members(&node.config)?;
     start::block_on(async {
         node.url = first_working(members).await;
-        match removes_from {
+        match target {
             // Whoever names a config has chosen its cluster.
             Some(target) if node.config.path.is_none() => target::check(&node.url, target).await,
             _ => Ok(()),
@@ -31,10 +31,14 @@ pub(super) fn choose_node(command: &mut Command) -> Result<(), CliError> {
     })
 }
 
-/// Returns what a command's URL stands for, if the command removes blocks.
-fn removes_blocks_of(command: &Command) -> Option<Target> {
+/// Returns what a command's URL stands for, if the command removes blocks or a baseline.
+fn target_of(command: &Command) -> Option<Target> {
     match command {
-        Command::Baseline(BaselineAction::Restore { .. }) => Some(Target::Chain),
+        Command::Baseline(
+            BaselineAction::Restore { .. }
+            | BaselineAction::Drop { .. }
+            | BaselineAction::Save { replace: true, .. },
+        ) => Some(Target::Chain),
         Command::Fork(ForkAction::Refresh(flags)) if !flags.dry_run => Some(Target::Chain),
         Command::Chain(ChainAction::Delete { .. }) => Some(Target::Cluster),
         _ => None,

@@ -1,4 +1,4 @@
-//! Keeps a command that removes blocks from guessing its target.
+//! Keeps a command that removes blocks or a baseline from guessing its target.
 //!
 //! cast and forge follow `ETH_RPC_URL`. If that names another chain on this machine than the one
 //! that the command has found by itself, the user may mean either.
@@ -18,7 +18,7 @@ const VARIABLE: &str = "ETH_RPC_URL";
 /// The refusal of a command that may mean two chains.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "this command would remove blocks at {chosen}, but {VARIABLE} names {other}; nothing was \
+    "this command would change the chain at {chosen}, but {VARIABLE} names {other}; nothing was \
      changed, so choose one with `--url`"
 )]
 pub(super) struct TwoTargets {
@@ -38,7 +38,13 @@ pub(super) enum Target {
 /// Refuses the plain URL that a command has chosen, if the variable names something else here.
 pub(super) async fn check(chosen: &str, target: Target) -> Result<(), TwoTargets> {
     let other = std::env::var(VARIABLE).unwrap_or_default();
-    let is_clear = match http_url(&other) {
+    let url = http_url(&other);
+    // `hide` finds the secrets of a URL by its scheme, which cast does not need.
+    let shown = match &url {
+        Some(url) if !other.contains("://") => hide(url.as_str()),
+        _ => hide(&other),
+    };
+    let is_clear = match url {
         Some(url) => !is_on_this_machine(&url).await || is_same(chosen, url, target).await,
         // A socket's path is on this machine. Any other word is the name of a network.
         None => !is_path(&other),
@@ -48,7 +54,7 @@ pub(super) async fn check(chosen: &str, target: Target) -> Result<(), TwoTargets
     }
     Err(TwoTargets {
         chosen: chosen.to_owned(),
-        other: hide(&other),
+        other: shown,
     })
 }
 

@@ -166,8 +166,8 @@ impl Document {
     }
 }
 
-/// Removes the value from serde's `invalid type: string "x", expected y`. A value in the wrong place
-/// may be any secret, and the error names its line.
+/// Removes the value from serde's `invalid type: string "x", expected y`. A value in the wrong
+/// place may be any secret, and the error names its line.
 fn without_value(message: String) -> String {
     let parts = message.strip_prefix("invalid type: ");
     let Some((found, expected)) = parts.and_then(|parts| parts.rsplit_once(", expected ")) else {

@@ -154,6 +154,8 @@ pub(crate) fn block_of(text: &str) -> Result<String, String> {
 pub(crate) struct ForkConfig {
     /// The URL; none: the chain is not a fork, or another member has the URL.
     pub(crate) urls: Vec<UpstreamUrl>,
+    /// Whether the URL comes from its environment variable, which a user easily overlooks.
+    pub(crate) is_from_environment: bool,
     /// Whether upstream requests are forbidden.
     pub(crate) offline: bool,
     /// The block, and overrides of the chain spec.
@@ -277,6 +279,7 @@ impl From<ForkSection> for ForkConfig {
         let rate = number(section.requests_per_second).filter(|rate| *rate > 0);
         Self {
             urls: urls.collect(),
+            is_from_environment: false,
             offline: section.offline,
             target: ForkTarget {
                 url: None,

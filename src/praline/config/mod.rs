@@ -369,6 +369,15 @@ impl Config {
         }
     }
 
+    /// Does the same in a message about the fork.
+    pub(crate) fn asker_of_fork(&self) -> String {
+        if self.fork.is_from_environment {
+            format!("{}, with the variable `PRALINE_FORK_URL`,", self.asker())
+        } else {
+            self.asker()
+        }
+    }
+
     fn file_or_builtin(&self) -> bool {
         !self
             .members

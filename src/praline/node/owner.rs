@@ -1,9 +1,9 @@
 //! Keeps the secret with which a client proves to be the owner of a node.
 //!
-//! The members of a process share one secret, which is new at each start unless the starting program
-//! has chosen it. When one of Praline's commands asks a restricted node, the node writes the secret
-//! to a private file and names that file. So a command needs neither the data directory nor the same
-//! home directory.
+//! The members of a process share one secret, which is new at each start unless the starting
+//! program has chosen it. When one of Praline's commands asks a restricted node, the node writes
+//! the secret to a private file and names that file. So a command needs neither the data directory
+//! nor the same home directory.
 
 use super::{NodeError, clock};
 use crate::config::open_private;
@@ -21,8 +21,8 @@ use std::{
 };
 
 /// The directories for the file, whose names say nothing about the user. The first one is there
-/// also for a read-only container, and for a service with a `/tmp` of its own. The empty path stands
-/// for the temporary directory.
+/// also for a read-only container, and for a service with a `/tmp` of its own. The empty path
+/// stands for the temporary directory.
 const PLACES: &[&str] = if cfg!(unix) {
     &["/dev/shm", "/tmp", ""]
 } else {

@@ -35,8 +35,8 @@ pub(super) struct ClusterWatch {
     pub(super) is_alone: bool,
     /// The time limit of a request without a leader.
     pub(super) timeout: Duration,
-    /// The remedy for members that do not run. A cluster with tabs gets `None` and no advice at all,
-    /// because `praline browser` lacks the flags that the advice names.
+    /// The remedy for members that do not run. A cluster with tabs gets `None` and no advice at
+    /// all, because `praline browser` lacks the flags that the advice names.
     pub(super) remedy: Option<String>,
     /// The printer for changes.
     pub(super) printer: Option<Printer>,

@@ -1,7 +1,7 @@
 //! Defines which callers may call a method: each method needs a permission, and each caller has a role.
 //!
-//! A token determines the role. Without one, a local program is an admin, and all other callers have
-//! the role set by `--anonymous`. By default a dev chain is as open as anvil: any program that
+//! A token determines the role. Without one, a local program is an admin, and all other callers
+//! have the role set by `--anonymous`. By default a dev chain is as open as anvil: any program that
 //! reaches the port can use its accounts. Membership, leadership, faults, backups and test keys are
 //! reserved for local programs. The user's own keys and a provider's credentials are reserved for
 //! the owner, who has to prove that. `docs/security.md` has the full table.

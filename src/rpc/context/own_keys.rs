@@ -59,8 +59,8 @@ impl Call {
         let withheld = self.withheld_keys();
         if withheld.is_some_and(|own| own.contains(chain, address)) && chain.has_key(address) {
             return Err(RpcError::unauthorized(format!(
-                "the key of {address} is the user's own, so this node signs with it for another \
-                 machine, or behind a proxy, only after a restart with `--anonymous ROLE`"
+                "the key of {address} is the user's own, so this node does not sign with it for other \
+                 machines or through a proxy; to let them sign, restart it with `--anonymous cheat`"
             )));
         }
         Ok(())

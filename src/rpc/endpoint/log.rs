@@ -106,7 +106,8 @@ impl<'a> Completed<'a> {
     }
 }
 
-/// Returns whether parameters have any text but that of a block. A URL may be mistyped or misplaced.
+/// Returns whether parameters have any text but that of a block. A URL may be mistyped or
+/// misplaced.
 fn may_have_url(params: &str) -> bool {
     /// The length above which parameters are not searched.
     const BYTES_MAX: usize = 1024;

@@ -4,8 +4,8 @@
 //! | property | checked |
 //! | --- | --- |
 //! | the chains have the baselines of one save, or none has one | by each read |
-//! | an acknowledged save stays until a drop is requested, whatever the other clients try | likewise |
-//! | a restore undoes the later writes, and gives all chains the saved deployment | after each one |
+//! | an acknowledged save stays until a drop, whatever the other clients try | likewise |
+//! | a restore undoes later writes, and gives all chains the saved deployment | after each one |
 
 use crate::world::{
     cluster::Cluster,

@@ -113,10 +113,9 @@ async fn one_call_covers_the_configured_chains_that_the_caller_reaches() {
             .await
             .contains("baseline: block 0, saved at 20")
     );
-    assert_eq!(
-        printed(&["baseline", "drop"]).await,
-        "Dropped the baseline of main, 8\n"
-    );
+    let dropped = printed(&["baseline", "drop"]).await;
+    let expected = "Dropped the baseline of main, 8 at http://127.0.0.1:";
+    assert!(dropped.starts_with(expected), "{dropped}");
     assert_eq!(ask(&mut main, "baseline_drop").await, json!([]));
     assert_refused(
         &run(dir.path(), ["baseline", "show", &url]).await,

@@ -49,7 +49,8 @@ async fn each_one_stops_between_two_chains_and_otherwise_names_what_it_has_remov
     node.ask("anvil_mine", json!([3])).await;
 
     let stopped = format!("localhost:{}", free_ports(1));
-    for words in [RESTORE, DELETE, REFRESH] {
+    let replace = &["baseline", "save", "--replace"];
+    for words in [RESTORE, DELETE, REFRESH, replace, &["baseline", "drop"]] {
         for other in [&*network.url, &stopped, "/tmp/anvil.ipc"] {
             let ended = run_with(commands, words, other).await;
             assert_refused(&ended, 1, &[&own, "ETH_RPC_URL", other, "--url"]);
@@ -58,6 +59,10 @@ async fn each_one_stops_between_two_chains_and_otherwise_names_what_it_has_remov
     for words in [RESTORE, REFRESH] {
         let ended = run_with(commands, words, &format!("{own}/chain/7")).await;
         assert_refused(&ended, 1, &[&own, "/chain/7"]);
+    }
+    for other in [stopped.clone(), format!("http://{stopped}")] {
+        let ended = run_with(commands, RESTORE, &format!("{other}/v2/KEY")).await;
+        assert_refused(&ended, 1, &[&format!("{stopped}/…")]);
     }
     assert_eq!(height(node.port).await, 8);
 

@@ -1,8 +1,9 @@
-//! Tests that a state file is never replaced by less, and that a fork's dump can become a plain chain.
+//! Tests that a state file is never replaced by less, and that a fork's dump can become a plain
+//! chain.
 
 use super::state_file::{STATE, dumped_balance};
 use crate::harness::{
-    Running, eventually,
+    Program, Running, assert_refused, eventually,
     network::{DEV, FUNDED, HEIGHT, Network, STORE, stored, word},
     quantity, refused_start,
 };
@@ -226,4 +227,13 @@ async fn a_forks_dump_becomes_a_plain_chain_on_request_and_like_anvil() {
     let mut node = Running::start(dir, 1, &["--like=anvil"]).await;
     node.ask("anvil_loadState", json!([dump])).await;
     check(&mut node).await;
+}
+
+#[tokio::test]
+async fn a_refusal_names_a_stray_variable() {
+    let dir = tempfile::tempdir().unwrap();
+    use_chain(dir.path(), &[STATE]).await;
+    let variables = [("PRALINE_FORK_URL", "http://127.0.0.1:1")];
+    let start = Program::start_with(dir.path(), [STATE, "--port=0"], &variables);
+    assert_refused(&start.ended().await, 1, &["no fork", "`PRALINE_FORK_URL`"]);
 }

@@ -202,9 +202,9 @@ impl DumpFiles {
         Ok(written.cpu_time)
     }
 
-    /// Returns the file for a dump, if one is needed. While another process has the directory beside
-    /// the state file, a change of that file would prevent its recovery. The last dump then gets the
-    /// name of a copy.
+    /// Returns the file for a dump, if one is needed. While another process has the directory
+    /// beside the state file, a change of that file would prevent its recovery. The last dump then
+    /// gets the name of a copy.
     fn target(
         &self,
         source: &Dumped,

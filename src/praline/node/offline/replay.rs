@@ -4,8 +4,9 @@
 //! the log. Where the log was purged, the replay starts at the checkpoint. A backup has no log: its state is taken as
 //! it is, and the state's root is recomputed.
 //!
-//! *Invariants.* Nothing is written to the directory or the file. A replay applies only entries that are known to be
-//! committed. The same entries give the same chain, on any machine. *Limit.* The chain is in memory.
+//! *Invariants.* Nothing is written to the directory or the file. A replay applies only entries
+//! that are known to be committed. The same entries give the same chain, on any machine. *Limit.*
+//! The chain is in memory.
 
 pub(crate) mod rehearsal;
 

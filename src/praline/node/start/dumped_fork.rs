@@ -51,7 +51,7 @@ pub(super) async fn read(
                 read.path.display()
             ));
         }
-        read.loss = Some("the plain chain lacks the record of its fork");
+        read.loss = Some("a plain chain cannot become that fork again");
         return Ok(read);
     }
 
@@ -67,7 +67,7 @@ pub(super) async fn read(
         Some(Difference { what, made, asked }) => {
             return Err(DumpFileError::OtherFork {
                 path: read.path,
-                asker: config.asker(),
+                asker: config.asker_of_fork(),
                 what,
                 made,
                 asked,

@@ -143,7 +143,7 @@ impl<'a> ForkFlags<'a> {
         let Difference { what, made, asked } = difference(value, known);
         NodeError::OtherChain {
             path: survey.path.clone(),
-            config: self.config.asker(),
+            config: self.config.asker_of_fork(),
             what,
             made,
             asked,

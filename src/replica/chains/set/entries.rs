@@ -1,4 +1,5 @@
-//! Passes the log's entries on to the named chains, and lets the main chain's producer reach theirs.
+//! Passes the log's entries on to the named chains, and lets the main chain's producer reach
+//! theirs.
 
 use super::{ChainSet, Need};
 use crate::{

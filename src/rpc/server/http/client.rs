@@ -32,7 +32,8 @@ const EXTENSIONS: [&str; 3] = [
     "safari-web-extension://",
 ];
 
-/// Returns the sender of a request that came over this connection. A token must be gone from its path.
+/// Returns the sender of a request that came over this connection. A token must be gone from its
+/// path.
 pub(crate) fn sender<B>(request: &Request<B>, link: &Link, shared: &Shared) -> Sender {
     let headers = request.headers();
     let context = shared.main();
@@ -163,8 +164,8 @@ fn is_loopback(address: &str) -> bool {
     praline_types::is_loopback_host(host_name(address))
 }
 
-/// Returns whether `Origin` is that of a member's page. `hosts` are this server's names, and `members` returns the
-/// addresses of all members' servers.
+/// Returns whether `Origin` is that of a member's page. `hosts` are this server's names, and
+/// `members` returns the addresses of all members' servers.
 fn has_own_origin(
     headers: &HeaderMap,
     hosts: &Hosts,

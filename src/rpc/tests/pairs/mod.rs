@@ -34,7 +34,8 @@ const OF_THE_CLUSTER: &[&str] = &[
 ];
 
 /// A scene begins as a branch, so it has no baseline. `tests/cluster/chains/baselines.rs` repeats
-/// this method, the simulator races it, and `variants.txt` pins the bytes of which its ids are made.
+/// this method, the simulator races it, and `variants.txt` pins the bytes of which its ids are
+/// made.
 const NEEDS_BASELINE: &str = "baseline_restore";
 
 /// The methods whose first sample meets every other sample.
