@@ -153,6 +153,24 @@ async fn native_members<'a>(
     Ok(own)
 }
 
+/// Prints the address of each tab.
+fn print_addresses(config: &Config, port: u16, query: &str, printer: &Printer) {
+    let tabs = config.members.iter().filter(|member| member.is_tab());
+    let links: Vec<String> = tabs
+        .enumerate()
+        .map(|(slot, tab)| {
+            format!(
+                "  {}  http://localhost:{port}/{query}#{slot}",
+                tab.member.name
+            )
+        })
+        .collect();
+    printer.text(format!(
+        "\nOpen each address in a tab of its own. The cluster starts with all tabs, and then goes on with a majority.\n\n{}\n",
+        links.join("\n")
+    ));
+}
+
 /// Names the directories that hold the chain, besides the browser.
 fn print_directories(native: &[&MemberConfig], root: &Path, printer: &Printer) {
     if native.is_empty() {
@@ -280,20 +298,7 @@ pub(crate) async fn serve_tabs(
     };
     tokio::spawn(sockets::serve(relay_listener, Arc::new(relay_port)));
     tokio::spawn(pages::serve(page_listener, Arc::new(pages)));
-    let tabs = config.members.iter().filter(|member| member.is_tab());
-    let links: Vec<String> = tabs
-        .enumerate()
-        .map(|(slot, tab)| {
-            format!(
-                "  {}  http://localhost:{port}/{query}#{slot}",
-                tab.member.name
-            )
-        })
-        .collect();
-    printer.text(format!(
-        "\nOpen each address in a tab of its own. The cluster starts with all tabs, and then goes on with a majority.\n\n{}\n",
-        links.join("\n")
-    ));
+    print_addresses(config, *port, &query, printer);
     print_directories(&native, data_root, printer);
     warn_of_ignored_keys(config, printer);
     let native = native.into_iter().map(|member| {

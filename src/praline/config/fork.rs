@@ -3,6 +3,7 @@
 //! *Invariant.* Members may have different settings here, such as URLs, because the fork itself is an entry of the log.
 
 use super::{
+    Settings,
     file::{ChainSection, Clock},
     values::{GasLimit, GenesisTimestamp, Number, list, number, parsed},
 };
@@ -237,10 +238,17 @@ impl ForkSection {
     }
 
     /// Checks the section, with the settings of `[chain]` that concern forks.
-    pub(super) fn resolve(self, chain: &ChainSection, is_added: bool) -> ForkConfig {
+    pub(super) fn resolve(
+        self,
+        chain: &ChainSection,
+        is_added: bool,
+        settings: &Settings,
+    ) -> ForkConfig {
         let choices = self.choices(chain, is_added);
         let mut config = ForkConfig::from(self);
         config.options.choices = choices;
+        config.is_from_environment =
+            settings.flag_of("fork.url").is_some() && !settings.is_argument("fork.url");
         config
     }
 }

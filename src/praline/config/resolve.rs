@@ -77,11 +77,7 @@ pub(super) fn resolve(
         wallet: resolved.wallet,
         timing: timing(&file.cluster, &origins)?,
         cluster: file.cluster,
-        fork: super::ForkConfig {
-            is_from_environment: settings.flag_of("fork.url").is_some()
-                && !settings.is_argument("fork.url"),
-            ..file.fork.resolve(&file.chain, founders.is_some())
-        },
+        fork: file.fork.resolve(&file.chain, founders.is_some(), settings),
         server,
         peer_host: peer_host
             .map_err(|message| origins.invalid(Key::of("peers", "host"), Problem::Type(message)))?,

@@ -28,6 +28,13 @@ async fn start(storage: &'static str, flags: &[&str]) -> Cluster {
     }
     for node in &cluster.nodes {
         until_ready(node).await;
+        // Two followers can be ready before they are connected to each other.
+        let reaches_all = eventually(async || {
+            let members = node.ask("cluster_statuses", json!([])).await;
+            let mut members = members.as_array().unwrap().iter();
+            members.all(|member| !member["status"].is_null())
+        });
+        assert!(reaches_all.await);
     }
     cluster.nodes[0]
         .ask("anvil_setCode", json!([LOGGER, "0x5f5fa0"]))

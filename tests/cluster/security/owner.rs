@@ -22,6 +22,8 @@ async fn hint(port: u16) -> Value {
 
 #[tokio::test]
 async fn commands_act_as_the_owner_while_an_address_gives_no_rights() {
+    let anonymous = r#"^\{"file":"(/dev/shm|/tmp)/praline-\w{16}-owner.json"\}$"#;
+    let anonymous = Regex::new(anonymous).unwrap();
     for storage in ["--ephemeral", "--data-dir=chain"] {
         let dir = tempfile::tempdir().unwrap();
         let gateway = free_ports(1);
@@ -51,12 +53,7 @@ async fn commands_act_as_the_owner_while_an_address_gives_no_rights() {
 
         // The clients of a plain proxy get this, too.
         let first = hint(port).await;
-        let is_anonymous =
-            Regex::new(r#"^\{"file":"(/dev/shm|/tmp)/praline-\w{16}-owner.json"\}$"#);
-        assert!(
-            is_anonymous.unwrap().is_match(&first.to_string()),
-            "{first}"
-        );
+        assert!(anonymous.is_match(&first.to_string()), "{first}");
         // A system may remove old temporary files.
         fs::remove_file(first["file"].as_str().unwrap()).unwrap();
         let file = hint(port).await["file"].take();

@@ -131,7 +131,10 @@ async fn a_load_that_leaves_something_out_keeps_one_copy() {
             assert!(printed.contains(reason), "{printed}");
             use_chain(dir, &[STATE]).await;
         }
-        assert!(read(dir, &format!("state.json.kept-{number}")) == Some(content));
+        assert_eq!(
+            read(dir, &format!("state.json.kept-{number}")),
+            Some(content)
+        );
         assert_eq!(read(dir, &format!("state.json.kept-{}", number + 1)), None);
     }
 }

@@ -261,6 +261,9 @@ async fn the_user_may_replace_delete_touch_or_move_the_file_of_a_killed_run() {
 
 #[tokio::test]
 async fn logs_that_cannot_be_used_are_set_aside_and_named() {
+    /// What the start prints, the balance that it serves, and what happens to the logs before it.
+    type Case<'a> = (&'a str, u128, &'a dyn Fn(&Path));
+
     let dir = tempfile::tempdir().unwrap();
     let killed = dir.path().join("killed");
     fs::create_dir(&killed).unwrap();
@@ -272,7 +275,7 @@ async fn logs_that_cannot_be_used_are_set_aside_and_named() {
 
     let members = |logs: &Path| ["node1", "node2", "node3"].map(|name| logs.join(name));
     let spoil = |file: PathBuf| fs::write(file, "spoiled").unwrap();
-    let cases: [(&str, u128, &dyn Fn(&Path)); 4] = [
+    let cases: [Case; 4] = [
         ("damaged", written, &|logs| spoil(logs.join("run.json"))),
         ("damaged", written, &|logs| {
             for member in members(logs) {
@@ -295,7 +298,7 @@ async fn logs_that_cannot_be_used_are_set_aside_and_named() {
             copy_dir(&old, member);
         }
     };
-    let behind: (&str, u128, &dyn Fn(&Path)) = ("behind the file", written, &go_back);
+    let behind: Case = ("behind the file", written, &go_back);
     for (number, (reason, expected, change)) in cases.into_iter().chain([behind]).enumerate() {
         let project = dir.path().join(number.to_string());
         copy_dir(&killed, &project);

@@ -117,10 +117,7 @@ pub(crate) async fn start(
     let initial_data =
         InitialData::read(&config, &dumps, &surveys, root.is_some(), printer).await?;
     if root.is_some() && config.resumed.is_none() && !surveys.iter().any(DirSurvey::is_used) {
-        if let Some(read) = initial_data.dump() {
-            dumped_rules::adopt(&mut config, &read.dump);
-        }
-        genesis::settle_by_import(&mut config);
+        settle_new_rules(&mut config, &initial_data);
     }
     warn(&config, &surveys, printer);
     for member in slots.iter().filter_map(|slot| config.member(slot.member)) {
@@ -165,6 +162,14 @@ pub(crate) async fn start(
         shared.client_memory = wallets::resume(&shared, first, continues).await?;
     }
     Nodes::serve(Arc::new(shared), members, rows, dumps, continues).await
+}
+
+/// Gives a new chain the rules that its dump or its file of blocks needs.
+fn settle_new_rules(config: &mut Config, initial_data: &InitialData) {
+    if let Some(read) = initial_data.dump() {
+        dumped_rules::adopt(config, &read.dump);
+    }
+    genesis::settle_by_import(config);
 }
 
 /// Fills a new chain or checks a stored one, and gives the config its final form.

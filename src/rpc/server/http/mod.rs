@@ -312,13 +312,15 @@ async fn route(
             StatusCode::BAD_REQUEST,
             "This is a JSON-RPC endpoint: POST a request, or open a WebSocket.\n",
         ),
-        _ => {
-            let mut response = text(StatusCode::METHOD_NOT_ALLOWED, "Use POST.\n");
-            let methods = HeaderValue::from_static("POST, GET, HEAD, OPTIONS");
-            response.headers_mut().insert(header::ALLOW, methods);
-            response
-        }
+        _ => method_not_allowed(),
     }
+}
+
+fn method_not_allowed() -> Response<Parts> {
+    let mut response = text(StatusCode::METHOD_NOT_ALLOWED, "Use POST.\n");
+    let methods = HeaderValue::from_static("POST, GET, HEAD, OPTIONS");
+    response.headers_mut().insert(header::ALLOW, methods);
+    response
 }
 
 fn health(request: &Request<Incoming>, caller: &Caller, shared: &Shared) -> Response<Parts> {

@@ -70,9 +70,10 @@ impl Origins {
 
     /// Returns whether a request is admitted. One without an `Origin` always is.
     pub(super) fn admit(&self, source: Source, headers: &HeaderMap, has_token: bool) -> bool {
-        let origin = match (source, headers.get(header::ORIGIN)) {
-            (Source::LocalPage | Source::ForeignPage, Some(origin)) => origin,
-            _ => return true,
+        let (Source::LocalPage | Source::ForeignPage, Some(origin)) =
+            (source, headers.get(header::ORIGIN))
+        else {
+            return true;
         };
         let origin = origin.to_str().unwrap_or_default();
         let is_in = |list: &[String]| has_token || list.iter().any(|listed| listed == origin);
