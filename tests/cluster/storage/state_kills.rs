@@ -275,7 +275,7 @@ async fn logs_that_cannot_be_used_are_set_aside_and_named() {
 
     let members = |logs: &Path| ["node1", "node2", "node3"].map(|name| logs.join(name));
     let spoil = |file: PathBuf| fs::write(file, "spoiled").unwrap();
-    let cases: [Case; 4] = [
+    let cases: [Case<'_>; 4] = [
         ("damaged", written, &|logs| spoil(logs.join("run.json"))),
         ("damaged", written, &|logs| {
             for member in members(logs) {
@@ -298,7 +298,7 @@ async fn logs_that_cannot_be_used_are_set_aside_and_named() {
             copy_dir(&old, member);
         }
     };
-    let behind: Case = ("behind the file", written, &go_back);
+    let behind: Case<'_> = ("behind the file", written, &go_back);
     for (number, (reason, expected, change)) in cases.into_iter().chain([behind]).enumerate() {
         let project = dir.path().join(number.to_string());
         copy_dir(&killed, &project);
