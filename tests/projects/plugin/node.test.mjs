@@ -16,7 +16,7 @@ const PAID = `0x${'12'.repeat(20)}`;
 test('each flag about stored state either reaches a branch, or has a warning', () => {
   const help = execFileSync(praline, ['--help'], { encoding: 'utf8' });
   const flags = /^State:\n(.*?)^\w/ms.exec(help)[1].match(/(?<=^ {2}(?:-\w,| {3}) )--[\w-]+/gm);
-  const inherited = ['--restore', '--ephemeral', '--import-chain', '--config-out', '--load-state'];
+  const inherited = ['--restore', '--ephemeral', '--import-chain', '--config-out', '--load-state', '--drop-fork'];
   const python = readFileSync(join(root, 'src/python/praline_node/_plugin.py'), 'utf8');
 
   assert.deepEqual(
