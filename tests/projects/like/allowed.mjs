@@ -7,6 +7,7 @@ export const ALLOWED = {
     /^\w+_metadata: result\.client(Version|Semver|CommitSha) /,
   ],
   "Logs are often shared, so they never have a provider's key.": [/^startup: no line "Endpoint:/],
+  "Only a node's owner gets a provider's key.": [/^anvil_nodeInfo: result\.forkConfig\.forkUrl is ".*\/key", here "http:[/N.:]+"$/],
   'Praline does not emulate Tempo.': [/^anvil_set\w*Fee(AmmLiquidity|Token): no sample$/],
   'Foundry 1.8 needs this field, which anvil has from that version on.': [/^anvil_nodeInfo: result\.network is absent/],
   'A dev chain has no deposit contract.': [/^eth_config: .*DEPOSIT_CONTRACT_ADDRESS is address, here absent$/],
