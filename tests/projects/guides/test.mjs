@@ -94,8 +94,12 @@ test("a team's chain", async (t) => {
 });
 
 const [ALICE, BOB] = ['0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266', `0x${'12'.repeat(20)}`];
+const OWN_KEY = `0x${'5c'.repeat(32)}`;
 const SEND = `cast send --unlocked --from ${ALICE}`;
-/** Commands that provoke each error, at the client or in the node's output. The node's data directory is `chain`. */
+/**
+ * Commands that provoke each error, at the client or in the node's output. The node's data directory
+ * is `chain`. `$FORK` is a fork of its block 1, which holds `OWN_KEY`.
+ */
 const CAUSES = {
   'Address already in use': 'praline --nodes 1 --port ${URL##*:}',
   'is in use by another praline': 'praline --nodes 1 --port 0 --data-dir chain',
@@ -108,11 +112,13 @@ const CAUSES = {
   'nonce too low': `${SEND} ${BOB}; ${SEND} --nonce 0 ${BOB}`,
   'waits in the pool': `${SEND} --async --nonce 70 ${BOB}`,
   'chainId does not match': `cast rpc eth_estimateGas '{"to": "${BOB}", "chainId": "0x539"}'`,
+  "is the user's own": `cast rpc eth_sign $(cast wallet address ${OWN_KEY}) 0x00 --rpc-url $FORK --rpc-headers 'X-Forwarded-For: 192.0.2.1'`,
   'This Host is not allowed': "cast rpc eth_chainId --rpc-headers 'Host: chain.example'",
   'This Origin is not allowed': "cast rpc eth_chainId --rpc-headers 'Origin: https://app.example'",
   'the token is unknown, or was revoked': 'cast chain-id --rpc-url $URL/t/praline_0',
   'notifications not supported': 'cast rpc eth_subscribe newHeads',
   'header not found': `cast rpc eth_getBalance ${ALICE} 0x99`,
+  'a fork never sends it': `cast rpc eth_call '{"data": "0x5f5ff3"}' 0x0 --rpc-url $FORK`,
   'invalid block range params': `cast rpc evm_mine; cast rpc eth_getLogs '{"fromBlock": "0x1", "toBlock": "0x0"}'`,
   'filter not found': 'cast rpc eth_getFilterChanges 0x99',
   'no slot found': `cast rpc anvil_dealERC20 ${ALICE} ${BOB} 5`,
@@ -127,9 +133,12 @@ test('each text of the troubleshooting page is that of a real error', async (t) 
   const shell = await shellOf(t);
   await (await shell.serve(['--nodes', '1', '--data-dir', 'stopped'])).stop();
   const node = await shell.serve(['--nodes', '1', '--data-dir', 'chain']);
+  await shell.run('cast rpc evm_mine --rpc-url $URL');
+  const fork = await shellOf(t, { variables: { PRALINE_ACCOUNT: `${OWN_KEY},1` } });
+  await fork.serve(['--nodes', '1', '--ephemeral', '--fork-url', shell.url]);
   for (const [text, commands] of Object.entries(CAUSES)) {
     await t.test(text, async (step) => {
-      const { code, output } = await shell.run(`ETH_RPC_URL=$URL; ${commands}`);
+      const { code, output } = await shell.run(`ETH_RPC_URL=$URL; FORK=${fork.url}; ${commands}`);
       if (text === 'waits in the pool') return node.until(new RegExp(text, 'g'));
       if (text === 'unknown tracer' && code === 0) return step.skip('this build has JavaScript tracers');
       assert.ok(code !== 0 && output.includes(text), output);
